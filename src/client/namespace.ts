@@ -146,6 +146,8 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
    * a lease, and writes it again whenever it has expired or was deleted. The last writer owns the key, so a
    * restarted process takes it over immediately. Use a lock if you need mutual exclusion.
    *
+   * To update the value, use `put`. If a put removes the key's lease, the SDK attaches the key again.
+   *
    * When `signal` aborts or the client is closed, the SDK deletes the key. During an outage, it lets the key
    * expire instead.
    *

@@ -39,6 +39,12 @@ export interface LockHolderKey {
   readonly revision: number;
 }
 
+export interface MonitorOptions {
+  readonly urgency: WatchUrgency;
+  /** Called with the lease of each later version of the key that is seen; 0 if it has none. */
+  readonly onPut?: (lease: bigint) => void;
+}
+
 export class LockKeyMonitor {
   readonly #store: Keyspace<Value, Uint8Array>;
   readonly #calls: RequestSender;
@@ -53,7 +59,11 @@ export class LockKeyMonitor {
    * Monitors `sequentialKey`, the key that represents a held lock. If the key is deleted, revokes the lease
    * and aborts `lease.lost`. Monitoring stops when the lease is lost or the returned function is called.
    */
-  monitor(sequentialKey: LockHolderKey, lease: Lease, urgency: WatchUrgency = 'normal'): () => void {
+  monitor(
+    sequentialKey: LockHolderKey,
+    lease: Lease,
+    options: MonitorOptions = { urgency: 'normal' },
+  ): () => void {
     // Skip monitoring if the lease is already lost: the `lost` signal has told the lock's holder.
     if (lease.lost.aborted) return NO_OP;
     let undo = NO_OP;
@@ -71,6 +81,7 @@ export class LockKeyMonitor {
     const poll = async (): Promise<void> => {
       const seen = await this.#store.getWithMetadata(sequentialKey.key, untraced({})).catch(() => null);
       if (isOver) return;
+      if (seen?.entry !== undefined) options.onPut?.(seen.entry.lease);
       if (seen === null) schedulePoll();
       // Compare the creation revision, because another holder may have re-created the key. For example, every
       // worker that claims the same queue item uses the same key.
@@ -82,7 +93,7 @@ export class LockKeyMonitor {
     };
     const watch = (from: number): void => {
       if (this.#watches >= MAX_WATCHES) return schedulePoll();
-      undo = this.#watchForDeletion(sequentialKey.key, { from, urgency }, onDeleted, (error) => {
+      undo = this.#watchForDeletion(sequentialKey.key, { from, ...options }, onDeleted, (error) => {
         if (error.code === 'COMPACTED') void poll();
         else if (error.code !== 'CLOSED') schedulePoll();
       });
@@ -98,7 +109,7 @@ export class LockKeyMonitor {
    */
   #watchForDeletion(
     key: Key,
-    { from, urgency }: { readonly from: number; readonly urgency: WatchUrgency },
+    { from, urgency, onPut }: MonitorOptions & { readonly from: number },
     onDeleted: () => void,
     ended: (error: QuorateError) => void,
   ): () => void {
@@ -106,14 +117,18 @@ export class LockKeyMonitor {
     const terms = {
       range,
       from,
-      filter: 'deletes',
+      filter: onPut === undefined ? 'deletes' : 'all',
       previous: false,
       progressMs: urgency === 'low' ? LOW_URGENCY_PROGRESS_INTERVAL_MS : WATCH_PROGRESS_INTERVAL_MS,
       urgency,
     } as const;
     const stream = this.#calls.driver.watch(terms, Infinity, (news) => {
       if (news.type === 'changes') {
-        onDeleted();
+        stream.consumed(news.bytes);
+        for (const event of news.events) {
+          if (event.type === 'delete') onDeleted();
+          else onPut?.(event.record.lease);
+        }
       } else if (news.type === 'ended') {
         end();
         ended(news.error);

@@ -5,11 +5,11 @@ import { checkFunction, checkOptionNames } from '../arguments/checked-options.ts
 import { keyText } from '../arguments/keys.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
-import type { Lease } from '../leases/lease.ts';
 import { CLEANUP_LIMITS, type RequestSender } from '../requests/request-sender.ts';
 import { untraced } from '../requests/untraced.ts';
 import { type CoordinationContext, DEFAULT_LOCK_TTL_MS, isLeaseGone } from './lock-handle.ts';
 import { addErrorContext } from './named-errors.ts';
+import { RegisteredKey } from './registered-key.ts';
 
 /** Options of `keepRegistered`. */
 export interface RegistrationOptions {
@@ -62,8 +62,13 @@ export async function keepRegistered(
   checkOptionNames('keepRegistered', options);
   const { onError = (error) => context.calls.driver.warn(error) } = options;
   checkFunction('onError', onError);
-  for await (const error of registerUntilStopped(context, registration, options)) {
-    await context.calls.outsideTransact(() => onError(error));
+  const unregister = context.calls.registeredKeys.add(registration.key);
+  try {
+    for await (const error of registerUntilStopped(context, registration, options)) {
+      await context.calls.outsideTransact(() => onError(error));
+    }
+  } finally {
+    unregister();
   }
 }
 
@@ -107,29 +112,51 @@ async function* registerUntilStopped(
  * new lease would need two more writes from every client, just when the cluster is slow.
  */
 async function* registerOnce(
-  { calls, renewer, store, monitor }: CoordinationContext,
+  context: CoordinationContext,
   { key, value }: Registration,
   { ttlMs = DEFAULT_LOCK_TTL_MS, signal, timeoutMs }: RegistrationOptions & CallOptions,
 ): AsyncGenerator<QuorateError, void, undefined> {
+  const { calls, renewer, store, monitor } = context;
   const lossError = (reason: QuorateError, event: string): QuorateError => {
     const cause = addErrorContext(keyText(key), reason, event);
     return new QuorateError('LEASE_NOT_FOUND', cause.message, { cause });
   };
   const lease = await renewer.grant(untraced({ ttlMs, signal, timeoutMs }));
   let stopMonitoring: (() => void) | undefined;
+  let wake: (() => void) | undefined;
+  const ended = new AbortController();
+  const end = (): void => {
+    ended.abort();
+    wake?.();
+  };
+  lease.onOverdue = () => wake?.();
+  const stopListening = [signal, lease.lost].map((cause) => calls.driver.onAbort(cause, end));
+  if (signal?.aborted === true || lease.lost.aborted) end();
   try {
-    lease.onOverdue = () => {};
     const { revision } = await store.put(key, value, untraced({ lease, signal, timeoutMs }));
-    // Renewals detect an expiry too, so only a deletion by another client depends on this watch.
-    stopMonitoring = monitor.monitor({ key, revision }, lease, 'low');
+    const registered = new RegisteredKey(context, { key, lease: lease.id, revision });
+    lease.afterRevoke = async (deletedCount) => {
+      const wasLost = lease.lost.aborted && !renewer.isClosing;
+      if (deletedCount === 0 && !wasLost) await registered.deleteIfDetached();
+    };
+    const onPut = (putLease: bigint): void => {
+      registered.observe(putLease);
+      wake?.();
+    };
+    // Renewals detect an expiry too, so only the writes of other clients depend on this watch.
+    stopMonitoring = monitor.monitor({ key, revision }, lease, { urgency: 'low', onPut });
     let reported: QuorateError | null = null;
-    for (;;) {
-      if (lease.overdue === null || lease.overdue === reported) {
-        await untilOverdueOrEnded(calls, lease, signal);
+    while (!ended.signal.aborted) {
+      if (lease.overdue !== null && lease.overdue !== reported) {
+        reported = lease.overdue;
+        yield lossError(reported, ' may have been lost');
+      } else if (registered.mayBeDetached) {
+        yield* reattach(calls, registered, ended.signal);
+      } else {
+        await new Promise<void>((resolve) => {
+          wake = resolve;
+        });
       }
-      if (lease.lost.aborted || signal?.aborted === true) break;
-      reported = lease.overdue;
-      if (reported !== null) yield lossError(reported, ' may have been lost');
     }
     const isReported = reported !== null && reported === lease.overdue;
     if (lease.lost.aborted && !isReported) yield lossError(lease.lost.reason, ' was lost');
@@ -139,25 +166,29 @@ async function* registerOnce(
     throw error;
   } finally {
     stopMonitoring?.();
+    for (const stop of stopListening) stop();
     // A lost lease may still exist. It is left to expire, so that the next put takes its key over without a
     // deletion.
     if (!lease.lost.aborted) await calls.waitAtMost(lease.end(), CLEANUP_LIMITS);
   }
 }
 
-/** Resolves when the lease becomes overdue or is lost, or when the signal aborts. */
-async function untilOverdueOrEnded(
-  { driver }: RequestSender,
-  lease: Lease,
-  signal: AbortSignal | undefined,
-): Promise<void> {
-  const undo: (() => void)[] = [];
-  await new Promise<void>((resolve) => {
-    lease.onOverdue = resolve;
-    for (const end of [signal, lease.lost]) {
-      if (end?.aborted === true) resolve();
-      else undo.push(driver.onAbort(end, () => resolve()));
-    }
-  });
-  for (const each of undo) each();
+/**
+ * Attaches a detached key again. After a transient error, yields it and pauses. The registration keeps its
+ * lease meanwhile, because starting again would replace the key's value.
+ */
+async function* reattach(
+  calls: RequestSender,
+  registered: RegisteredKey,
+  signal: AbortSignal,
+): AsyncGenerator<QuorateError, void, undefined> {
+  try {
+    await registered.reattach(signal);
+  } catch (error) {
+    if (signal.aborted) return;
+    if (!isTransient(error)) throw error;
+    yield addErrorContext(keyText(registered.key), error, ' could not be attached to its lease again');
+    const delayMs = withEqualJitter(MAX_RETRY_DELAY_MS, calls.driver.random());
+    await calls.pause(delayMs, { timeoutMs: delayMs, signal });
+  }
 }

@@ -1,7 +1,7 @@
 /** Keeps the leases that the SDK renews: those of `db.lease`, locks, workers and registrations. */
 
 import { QuorateError } from '../../wire/errors.ts';
-import type { GrantOptions } from '../arguments/options.ts';
+import type { CallOptions, GrantOptions } from '../arguments/options.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
 import { CLEANUP_LIMITS, type RequestSender } from '../requests/request-sender.ts';
 import { parseWriteId, resolveWrite } from '../requests/resolve-write.ts';
@@ -93,17 +93,17 @@ export class LeaseRenewer {
       void this.#trackPending(Promise.allSettled([this.#revokeIfGranted(error)]));
       throw error;
     });
-    const lease = new Lease(
+    const lease: Lease = new Lease(
       { id, ttlMs, sentAt },
       {
         now: () => this.#calls.driver.instant(),
         schedule: (delayMs, run) => this.#calls.driver.schedule(delayMs, run),
         notify: (run) => this.#calls.outsideTransact(run),
         renew: (...call) => this.#leases.renew(...call),
-        revoke: (...call) => this.#trackPending(this.#leases.revoke(...call)),
+        revoke: (_, limits) => this.#trackPending(this.#revoke(lease, limits)),
         // Do not revoke later if the application chose the ID. It may grant that ID again, and the late
         // revocation would then delete the new lease.
-        revokeLater: options.id === undefined ? (ended) => void this.#revokeEventually(ended) : () => {},
+        revokeLater: options.id === undefined ? () => void this.#revokeEventually(lease) : () => {},
         ended: (ended) => {
           this.#renewing.delete(ended);
           if (this.#renewing.size === 0) this.#cancelCheck?.();
@@ -117,19 +117,25 @@ export class LeaseRenewer {
     return lease;
   }
 
+  async #revoke(lease: Lease, options: CallOptions): Promise<number> {
+    const deletedCount = await this.#leases.revoke(lease.id, options);
+    await lease.afterRevoke?.(deletedCount);
+    return deletedCount;
+  }
+
   /**
    * Retries a revocation that has failed during an outage. Cluster time pauses during the outage, so the
    * lease survives it. Without the retry, a released lock would block other clients for up to a TTL
    * afterwards.
    */
-  async #revokeEventually(lease: bigint): Promise<void> {
+  async #revokeEventually(lease: Lease): Promise<void> {
     const { driver } = this.#calls;
     const { clusterId } = driver.status();
     let shouldRetry = true;
     while (shouldRetry) {
       await this.#calls.pause(REVOKE_RETRY_DELAY_MS, { timeoutMs: REVOKE_RETRY_DELAY_MS, signal: undefined });
       if (this.isClosing || driver.status().clusterId !== clusterId) return;
-      shouldRetry = await this.#leases.revoke(lease, untraced({})).then(() => false, isTransient);
+      shouldRetry = await this.#revoke(lease, untraced({})).then(() => false, isTransient);
     }
   }
 

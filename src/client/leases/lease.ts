@@ -74,6 +74,8 @@ export class Lease implements AsyncDisposable {
    * @internal
    */
   onOverdue: (() => void) | undefined;
+  /** Called with the number of keys that a revocation has deleted. A closing client waits for it. @internal */
+  afterRevoke: ((deletedCount: number) => Promise<void>) | undefined;
 
   static {
     reportCallers(this);

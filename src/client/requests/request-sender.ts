@@ -14,6 +14,7 @@ import { type RequestPayload, writePayload } from '../engine/rules/request-paylo
 import { CLEANUP_TIMEOUT_MS } from '../engine/rules/timeouts-and-limits.ts';
 import type { ResponseMessage } from '../engine/state/request.ts';
 import type { CancellableCall, EngineDriver } from './driver.ts';
+import { RegisteredKeys } from './registered-keys.ts';
 import { asReadResponse } from './responses.ts';
 import { IS_UNTRACED, untraced } from './untraced.ts';
 
@@ -33,6 +34,7 @@ export class RequestSender {
    * requests use it, and it identifies the client in all of its views.
    */
   readonly base: RequestSender;
+  readonly registeredKeys: RegisteredKeys;
   /** The timeout of calls that do not set one. */
   readonly #inherited: TimeoutAndSignal;
 
@@ -40,6 +42,7 @@ export class RequestSender {
   constructor(driver: EngineDriver, timeoutMs: number, base?: RequestSender) {
     this.driver = driver;
     this.base = base ?? this;
+    this.registeredKeys = base?.registeredKeys ?? new RegisteredKeys();
     const limits = { timeoutMs, signal: undefined };
     this.#inherited = base === undefined ? { ...limits, [RESTARTS_ON_PROGRESS]: true } : limits;
   }
@@ -110,7 +113,7 @@ export class RequestSender {
   }
 
   #write(operation: Operation, limits: TimeoutAndSignal): Promise<ResponseMessage> {
-    return this.driver.call(writePayload(operation), limits);
+    return this.driver.call(writePayload(this.registeredKeys.withKeptLeases(operation)), limits);
   }
 
   /** Returns the store's current revision, by a linearizable read of `key`. */

@@ -3,6 +3,8 @@ import { getEventListeners, once } from 'node:events';
 import { describe, expect, onTestFinished, test } from 'vitest';
 
 import { connect, type Db } from '../../../src/client/index.ts';
+import { DEFAULT_LIMITS } from '../../../src/wire/node-defaults.ts';
+import { decodePrefixedOperation } from '../../../src/wire/operations/session-prefix.ts';
 import { waitFor } from '../../support/harness/wait-for.ts';
 import { failedResponse } from './scripted-node.ts';
 import { StoreNode } from './store-node.ts';
@@ -347,5 +349,88 @@ describe('keepRegistered', () => {
     await old;
     expect((await db.get('a'))?.version).toBe(2);
     await Promise.all([other.close(), replacement]);
+  });
+
+  describe('after a plain put of its key', () => {
+    async function register(fixture: Fixture, db = fixture.db, value = 'up') {
+      const errors: string[] = [];
+      const { signal } = fixture.stop;
+      const running = db.keepRegistered('a', value, { signal, onError: ({ code }) => errors.push(code) });
+      const entry = await waitFor('the key', async () => {
+        const found = await db.get('a');
+        return found?.text() === value ? found : undefined;
+      });
+      return { running, errors, lease: entry.lease };
+    }
+
+    const attached = (db: Db) =>
+      waitFor('a lease', async () => {
+        const entry = await db.get('a');
+        return entry?.lease === 0n ? undefined : entry;
+      });
+
+    test('the key never leaves its lease if the same client wrote it', async () => {
+      const fixture = await setUp();
+      const { lease } = await register(fixture);
+      const db = fixture.db.withTimeout(5_000);
+      await db.put('a', '1');
+      await db.txn({ do: [{ txn: { do: [{ put: 'a', value: '2' }] } }] });
+      await db.transact((tx) => tx.put('a', '3', { keepTtl: true }));
+      const { versions } = await db.history('a');
+      expect(versions.map(({ entry }) => entry?.lease)).toEqual([lease, lease, lease, lease]);
+    });
+
+    test.for([{}, { ttlMs: 3_600_000 }])(
+      'with %o by another client, it is attached again',
+      async (options) => {
+        const fixture = await setUp();
+        const { lease, errors } = await register(fixture);
+        for (const value of ['draining', 'down']) {
+          await fixture.other.put('a', value, options);
+          const entry = await attached(fixture.other);
+          expect([entry.text(), entry.lease, entry.remainingMs]).toEqual([value, lease, undefined]);
+        }
+        expect(errors).toEqual([]);
+      },
+    );
+
+    test.for(STOPS)('it is deleted by $by, even if the put was not noticed yet', async ({ end }) => {
+      const fixture = await setUp();
+      const { running } = await register(fixture);
+      fixture.store.deliversWatchEvents = false;
+      await fixture.other.put('a', 'draining');
+      await Promise.all([end(fixture), running]);
+      expect(await fixture.other.get('a')).toBeUndefined();
+    });
+
+    test('it is deleted on close while a full store rejects the reattachment', async () => {
+      const fixture = await setUp(200);
+      const { node, store, db, other } = fixture;
+      const { errors } = await register(fixture);
+      const { script } = node;
+      node.script = {
+        ...script,
+        write: (request, to) => {
+          const decoded = decodePrefixedOperation(request.operation, DEFAULT_LIMITS);
+          const isPut = decoded.ok && decoded.value.operation.type === 'put';
+          return isPut ? to.send(failedResponse(request.id, 'NO_SPACE')) : script.write?.(request, to);
+        },
+      };
+      store.put('a', 'draining');
+      expect(await waitFor('a report', () => errors[0])).toBe('NO_SPACE');
+      await db.close();
+      expect(await other.get('a')).toBeUndefined();
+    });
+
+    test('it is left to the registration that has taken it over', async () => {
+      const fixture = await setUp();
+      await register(fixture);
+      await register(fixture, fixture.other, 'successor');
+      fixture.store.deliversWatchEvents = false;
+      fixture.store.put('a', 'draining');
+      await fixture.db.close();
+      const entry = await fixture.other.get('a');
+      expect([entry?.text(), entry?.lease]).toEqual(['draining', 0n]);
+    });
   });
 });
