@@ -40,6 +40,8 @@ export interface Format {
   readonly name: string;
   /** A property name that the encoding changes. */
   readonly reservedKey?: string;
+  /** The deepest nesting that the encoding can read back. */
+  readonly maxDepth?: number;
   /** Describes the part of a string that the encoding changes; undefined if it preserves the string. */
   readonly lostText?: (text: string) => string | undefined;
   /** Returns the values nested in a type that the encoding adds to JSON; undefined for other types. */
@@ -64,6 +66,13 @@ export function checkEncodable(root: unknown, format: Format): void {
     if (isJsonPrimitive(value)) return visit(value, isProperty);
     if (value === undefined && isProperty) return;
     const fields = format.extensionFields?.(value) ?? (hasFields(value) ? value : reject(describe(value)));
+    if (ancestors.length === format.maxDepth) {
+      throw invalidArgumentError(
+        `${format.name} cannot represent more than ${format.maxDepth} levels of nesting`,
+      );
+    }
+    const named = Array.isArray(value) ? namedPropertyOf(value) : undefined;
+    if (named !== undefined) reject(`the property ${JSON.stringify(named)} of an array`);
     ancestors.push(given);
     for (const key of Array.isArray(fields) ? fields.keys() : Object.keys(fields)) {
       path.push(key);
@@ -76,6 +85,14 @@ export function checkEncodable(root: unknown, format: Format): void {
   };
   if (root === undefined) reject('undefined');
   visit(root, false);
+}
+
+/** Returns an enumerable property that is not an index. `Object.keys` lists such properties last. */
+function namedPropertyOf(array: readonly unknown[]): string | undefined {
+  const last = Object.keys(array).at(-1);
+  return last === undefined || (/^(?:0|[1-9]\d*)$/u.test(last) && Number(last) < array.length)
+    ? undefined
+    : last;
 }
 
 /**

@@ -14,7 +14,15 @@ import type { Decoded, Encodable, IfRejected } from '../arguments/value-types.ts
 import { asBuffer, extensionFields, toCurrentRealm } from './own-realm.ts';
 
 const OPTIONS = { useRecords: false, variableMapSize: true, moreTypes: true, copyBuffers: true };
-const FORMAT = { name: 'MessagePack', reservedKey: '__proto__', lostText, extensionFields };
+/** msgpackr reads recursively, so a much deeper value could overflow the stack of its reader. */
+const MAX_DEPTH = 1_000;
+const FORMAT = {
+  name: 'MessagePack',
+  reservedKey: '__proto__',
+  maxDepth: MAX_DEPTH,
+  lostText,
+  extensionFields,
+};
 /** msgpackr reads longer strings with a TextDecoder that removes a leading byte order mark. */
 const MAX_BYTES_WITH_MARK = 64;
 
@@ -46,9 +54,10 @@ export function msgpack<T>(this: IfRejected<T, 'msgpack'>): Codec<Encodable<T, '
  * `Buffer` use extensions of the `msgpackr` package, which other MessagePack libraries may not support. A
  * `Buffer` reads back as a `Uint8Array` in runtimes without that class, such as browsers.
  *
- * A write rejects with `INVALID_ARGUMENT` if the value contains a `Map`, `Promise`, function, symbol, invalid
- * date, circular reference, lone surrogate, a property named `__proto__`, or a string of more than 64 bytes
- * that starts with a byte order mark.
+ * A write rejects with `INVALID_ARGUMENT` if the value contains a `Map`, `Promise`, `Float16Array`,
+ * function, symbol, invalid date, circular reference, lone surrogate, a named property of an array, a
+ * property named `__proto__`, more than 1,000 levels of nesting, or a string of more than 64 bytes that
+ * starts with a byte order mark.
  *
  * @example
  * ```ts

@@ -19,7 +19,9 @@ const OwnDate = Date;
 const OwnBuffer: BufferClass | undefined = typeof Buffer === 'undefined' ? undefined : Buffer;
 const TypedArray: new () => object = Object.getPrototypeOf(Uint8Array);
 
-const SCALAR_TAGS = new Set(['Date', 'ArrayBuffer']);
+/** msgpackr writes any other typed array, such as a `Float16Array`, with a type code that it cannot read. */
+const SCALAR_TAG =
+  /^(?:Date|DataView|ArrayBuffer|(?:Big)?(?:Int|Uint)(?:8|16|32|64)(?:Clamped)?Array|Float(?:32|64)Array)$/u;
 const ERROR_FIELDS = ['name', 'message', 'cause', 'errors'];
 
 /**
@@ -30,9 +32,11 @@ export function extensionFields(value: unknown): object | undefined {
   if (isA(value, 'Set')) return [...value];
   if (isA(value, 'RegExp')) return { source: value.source };
   if (isErrorLike(value)) {
+    // To read an error, msgpackr calls the property of that name in a plain object.
+    if (value.name in Object.prototype) return undefined;
     return Object.fromEntries(ERROR_FIELDS.map((name) => [name, Reflect.get(value, name)]));
   }
-  return ArrayBuffer.isView(value) || SCALAR_TAGS.has(tagOf(value)) ? [] : undefined;
+  return SCALAR_TAG.test(tagOf(value)) ? [] : undefined;
 }
 
 /**
