@@ -1,6 +1,6 @@
 /**
- * Validates the options of SDK calls. Unknown option names are rejected, and so are conditions with the value
- * `undefined`. Without these checks, a typo could turn a conditional write into an unconditional write.
+ * Validates the options of SDK calls. Unknown option names are rejected, and so are `null` and conditions with
+ * the value `undefined`. Otherwise a typo could turn a conditional write into an unconditional write.
  */
 import { MAX_TIMER_MS } from '../../base/clock.ts';
 import { encoder } from '../../wire/bytes/text-coders.ts';
@@ -100,6 +100,9 @@ const OPTION_NAMES = {
   tls: new Set<string>(['ca', 'cert', 'key']),
 } as const;
 
+/** The cursor of a first page, and the value of a step or comparison, which its codec checks. */
+const NULLABLE_FIELDS: ReadonlySet<string> = new Set(['after', 'value']);
+
 const BUILT_INS = 'a signal, date, promise or collection';
 const CLIENT_NAME = 'quorate-js';
 const MAX_NAME_LENGTH = 256;
@@ -150,7 +153,14 @@ export function checkOptionNames(kind: keyof typeof OPTION_NAMES, options: objec
     if (!OPTION_NAMES[kind].has(name)) {
       throw invalidArgumentError(`unknown option "${name}"; allowed: ${[...OPTION_NAMES[kind]].join(', ')}`);
     }
+    checkNotNull(options, name);
   }
+}
+
+/** A null usually comes from a missing field or a `NaN` in JSON, and must not pass as the default. */
+function checkNotNull(fields: object, name: string): void {
+  if (Reflect.get(fields, name) !== null || NULLABLE_FIELDS.has(name)) return;
+  throw invalidArgumentError(`"${name}" must have a value or be omitted, not null`);
 }
 
 /**
@@ -179,6 +189,7 @@ export function checkNoUnknownFields(what: string, given: object, fields: readon
     if (!fields.includes(field)) {
       throw invalidArgumentError(`unknown field "${field}" in ${what}; allowed: ${fields.join(', ')}`);
     }
+    checkNotNull(given, field);
   }
 }
 

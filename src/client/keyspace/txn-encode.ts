@@ -3,7 +3,7 @@
  * ignored.
  */
 
-import { invalidArgumentError } from '../../wire/errors.ts';
+import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import type {
   Compare,
   Fence,
@@ -13,6 +13,7 @@ import type {
   TxnStep as WireStep,
 } from '../../wire/messages/client-protocol.ts';
 import { REVISION_BOUNDS } from '../../wire/operations/revision-bounds.ts';
+import { TxnDecodeBudget } from '../../wire/operations/txn-decode-budget.ts';
 import {
   checkAmount,
   checkArray,
@@ -74,14 +75,23 @@ export type AnyTxn<In> = Txn<readonly TxnStep<In>[], readonly TxnStep<In>[], In>
  */
 type AnyView = KeyspaceView<unknown, unknown>;
 
-export function toTxn(txn: AnyTxn<unknown>, view: AnyView): TxnOperation {
+/** The budget of a node's decoder applies here too, so that a deep or circular transaction fails quickly. */
+export function toTxn(txn: AnyTxn<unknown>, view: AnyView, budget = new TxnDecodeBudget()): TxnOperation {
   checkNoUnknownFields('a transaction', txn, TXN_FIELDS);
-  return {
+  const when = checkArray('when', txn.when ?? []);
+  const steps = checkArray('do', txn.do);
+  const otherwise = checkArray('otherwise', txn.otherwise ?? []);
+  const excess = budget.enter() ?? budget.countItems(when.length + steps.length + otherwise.length);
+  if (excess !== null) throw new QuorateError(excess.code, excess.message);
+  // Unlike `map`, `Array.from` passes the holes of a sparse array to the checks.
+  const operation: TxnOperation = {
     type: 'txn',
-    when: checkArray('when', txn.when ?? []).map((compare) => toCompare(compare, view)),
-    do: checkArray('do', txn.do).map((step) => toStep(step, view)),
-    otherwise: checkArray('otherwise', txn.otherwise ?? []).map((step) => toStep(step, view)),
+    when: Array.from(when, (compare) => toCompare(compare, view)),
+    do: Array.from(steps, (step) => toStep(step, view, budget)),
+    otherwise: Array.from(otherwise, (step) => toStep(step, view, budget)),
   };
+  budget.leave();
+  return operation;
 }
 
 /** Returns the view that a step or compare names with `in`, or else that of its transaction. */
@@ -125,7 +135,7 @@ function operandOf(compare: KeyCompare<unknown>, view: AnyView): Operand {
   return { type: 'lease', lease: checkInt64('lease', compare.lease) };
 }
 
-function toStep(step: TxnStep<unknown>, outer: AnyView): WireStep {
+function toStep(step: TxnStep<unknown>, outer: AnyView, budget: TxnDecodeBudget): WireStep {
   checkStepFields(step);
   if ('push' in step) {
     return {
@@ -133,10 +143,10 @@ function toStep(step: TxnStep<unknown>, outer: AnyView): WireStep {
       ...toFenceField(step, outer),
     };
   }
-  return toKeyStep(step, resolveKeyspaceView(step, outer));
+  return toKeyStep(step, resolveKeyspaceView(step, outer), budget);
 }
 
-function toKeyStep(step: KeyStep<unknown>, view: AnyView): WireStep {
+function toKeyStep(step: KeyStep<unknown>, view: AnyView, budget: TxnDecodeBudget): WireStep {
   if ('put' in step) {
     const value = view.value(step.value);
     return {
@@ -163,7 +173,7 @@ function toKeyStep(step: KeyStep<unknown>, view: AnyView): WireStep {
       ...toFenceField(step, view),
     };
   }
-  return 'txn' in step ? toTxn(step.txn, view) : toReadStep(step, view);
+  return 'txn' in step ? toTxn(step.txn, view, budget) : toReadStep(step, view);
 }
 
 function toPutDeleteOptionFields(

@@ -261,7 +261,7 @@ describe.each(ROWS.filter(({ options }) => options.length > 0))(
 
     test('rejects an invalid value of each option', async () => {
       for (const option of options) {
-        for (const value of [Number.NaN, -1, [[]]]) {
+        for (const value of [Number.NaN, -1, [[]], ...(option === 'after' ? [] : [null])]) {
           expect(await withOptions({ [option]: value }), `${option}: ${String(value)}`).toMatch(REJECTED);
         }
       }
