@@ -318,19 +318,16 @@ export const CLIENT: readonly Mutant[] = [
     effect:
       'A registration gives up a lease that still exists, and needs two more writes while the cluster is slow.',
     file: 'src/client/coordination/registration.ts',
-    find: 'lease.onOverdue = resolve;',
+    find: 'lease.onOverdue = () => wake?.();',
     replace: '',
-    also: [
-      { file: 'src/client/coordination/registration.ts', find: 'lease.onOverdue = () => {};', replace: '' },
-    ],
     detector: { test: 'test/unit/client/long-running-calls.test.ts' },
   },
   {
     name: 'client-registration-revokes-overdue-lease',
     effect: 'A registration deletes its own key when slow disks delay a renewal.',
     file: 'src/client/coordination/registration.ts',
-    find: "if (reported !== null) yield lossError(reported, ' may have been lost');",
-    replace: 'if (reported !== null) break;',
+    find: "yield lossError(reported, ' may have been lost');",
+    replace: 'break;',
     detector: {
       simulator: { kinds: ['impaired-nodes'] },
       invariant: 'a renewed lease survives slow disks',

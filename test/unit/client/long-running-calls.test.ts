@@ -261,6 +261,23 @@ test('a lock that is released during an outage is freed when the outage ends', a
   await (await other.lock('a')).release();
 });
 
+async function register(fixture: Fixture, db = fixture.db, value = 'up') {
+  const errors: string[] = [];
+  const { signal } = fixture.stop;
+  const running = db.keepRegistered('a', value, { signal, onError: ({ code }) => errors.push(code) });
+  const entry = await waitFor('the key', async () => {
+    const found = await db.get('a');
+    return found?.text() === value ? found : undefined;
+  });
+  return { running, errors, lease: entry.lease };
+}
+
+const attached = (db: Db) =>
+  waitFor('a lease', async () => {
+    const entry = await db.get('a');
+    return entry?.lease === 0n ? undefined : entry;
+  });
+
 describe('keepRegistered', () => {
   test('does not delete a key whose put was applied after a timeout', async () => {
     const { db, other, stop, store } = await setUp(TTL_MS / 4);
@@ -352,23 +369,6 @@ describe('keepRegistered', () => {
   });
 
   describe('after a plain put of its key', () => {
-    async function register(fixture: Fixture, db = fixture.db, value = 'up') {
-      const errors: string[] = [];
-      const { signal } = fixture.stop;
-      const running = db.keepRegistered('a', value, { signal, onError: ({ code }) => errors.push(code) });
-      const entry = await waitFor('the key', async () => {
-        const found = await db.get('a');
-        return found?.text() === value ? found : undefined;
-      });
-      return { running, errors, lease: entry.lease };
-    }
-
-    const attached = (db: Db) =>
-      waitFor('a lease', async () => {
-        const entry = await db.get('a');
-        return entry?.lease === 0n ? undefined : entry;
-      });
-
     test('the key never leaves its lease if the same client wrote it', async () => {
       const fixture = await setUp();
       const { lease } = await register(fixture);

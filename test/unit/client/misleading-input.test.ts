@@ -13,7 +13,10 @@ function txn(db: Pick<Db, 'txn'>, given: unknown): unknown {
 /** Returns a transaction with `depth` levels, each of which has `width` references to the next. */
 function nested(depth: number, width = 1): object {
   let inner: object = { do: [] };
-  for (let level = 1; level < depth; level += 1) inner = { do: Array(width).fill({ txn: inner }) };
+  for (let level = 1; level < depth; level += 1) {
+    const step = { txn: inner };
+    inner = { do: Array.from({ length: width }, () => step) };
+  }
   return inner;
 }
 
