@@ -5,6 +5,7 @@
 import { readFile } from 'node:fs/promises';
 
 import { findMisleadingPath } from '../../wire/bytes/misleading-text.ts';
+import { JsonError, parseStrictJson } from '../../wire/bytes/strict-json.ts';
 import { decodeTextFile } from '../../wire/bytes/text-file.ts';
 import { errorWithHint, QuorateError, wrapError } from '../../wire/errors.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
@@ -14,7 +15,6 @@ import { rejectWrongFileKind } from '../../wire/snapshots/file-kinds.ts';
 import { messageOf } from '../../wire/thrown.ts';
 import { computeMemoryAllocation } from './memory-allocation.ts';
 import * as memory from './memory-limits.ts';
-import { findRepeatedKeys } from './repeated-keys.ts';
 import { SETTINGS } from './setting-definitions.ts';
 import type { HostPort, PeerAddress } from './setting-kinds.ts';
 import { LIMIT_KEYS, type NodeLimits, type NodeSettings, PLAIN_KEYS } from './settings.ts';
@@ -106,17 +106,17 @@ export async function readSettingsFile(path: string): Promise<SettingsFile> {
   const decoded = decodeTextFile(bytes);
   try {
     if (decoded === null) throw new Error('the encoding is neither UTF-8 nor UTF-16 with a byte order mark');
-    return { path, content: JSON.parse(decoded), repeatedKeys: findRepeatedKeys(decoded) };
+    const repetitions = new Map<string, JsonError>();
+    const content = parseStrictJson(decoded, undefined, (error, [key = '']) => repetitions.set(key, error));
+    return { path, content, repetitions };
   } catch (cause) {
     rejectWrongFileKind(bytes, path, { code: 'CONFIG_INVALID' });
     // A file may be cut off within a character.
     const text = decoded ?? bytes.toString('latin1');
-    // The parser's message quotes the text, and a file without an object may be that of a password or token.
-    if (decoded !== null && text.trim() !== '' && !text.includes('{')) {
-      throw configError(`${path} is not valid JSON`, 'it must hold an object, such as { "id": "n1" }');
-    }
-    const why = messageOf(cause);
-    const message = `${path}${errorLineSuffix(why)} is not valid JSON: ${why}`;
+    const message =
+      cause instanceof JsonError && text.trim() !== ''
+        ? `${path}:${cause.line} is not valid JSON: ${cause.problem} (column ${cause.column})`
+        : `${path} is not valid JSON: ${messageOf(cause)}`;
     if (isTruncatedJson(text)) {
       const hint = 'the file is empty or truncated (no closing "}")';
       throw errorWithHint('RESOURCE_UNAVAILABLE', message, hint, { cause });
@@ -135,12 +135,6 @@ export async function readSettingsFile(path: string): Promise<SettingsFile> {
 /** Returns true if a JSON text is empty, or opens more objects than it closes. */
 function isTruncatedJson(text: string): boolean {
   return text.trim() === '' || text.split('{').length > text.split('}').length;
-}
-
-/** Returns `:LINE` for a JSON syntax error, or '' if its message names no line. */
-function errorLineSuffix(why: string): string {
-  const line = /\(line (\d+) column \d+\)$/u.exec(why)?.[1];
-  return line === undefined ? '' : `:${line}`;
 }
 
 function ownAddress(id: string, peers: readonly PeerAddress[]): HostPort {

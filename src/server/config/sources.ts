@@ -5,11 +5,11 @@
 import { inspect } from 'node:util';
 
 import { findMisleadingText } from '../../wire/bytes/misleading-text.ts';
+import type { JsonError } from '../../wire/bytes/strict-json.ts';
 import { isPemText } from '../../wire/bytes/text-file.ts';
 import { trimFileValue } from '../../wire/bytes/trim-file-value.ts';
 import { errorWithHint, QuorateError } from '../../wire/errors.ts';
 import { isServiceVariable, toEnvName, toFlagName } from './flag-and-env-names.ts';
-import type { RepeatedKey } from './repeated-keys.ts';
 import {
   isSettingKey,
   SETTING_KEYS,
@@ -42,7 +42,8 @@ export interface SettingsInput {
 export interface SettingsFile {
   readonly path: string;
   readonly content: unknown;
-  readonly repeatedKeys?: readonly RepeatedKey[];
+  /** The error for each key that is repeated, or whose value repeats a field. */
+  readonly repetitions?: ReadonlyMap<string, JsonError>;
 }
 
 export interface SettingsOptions {
@@ -62,7 +63,7 @@ export interface SettingSource {
 interface GivenValue {
   readonly raw: unknown;
   readonly source: SettingSource;
-  readonly repeated?: RepeatedKey | undefined;
+  readonly repetition?: JsonError | undefined;
 }
 
 export interface EffectiveSetting {
@@ -131,7 +132,7 @@ export class UserSettings {
    * Adds the settings of a configuration file. Keys that begin with `//` are skipped: they stand in for
    * comments.
    */
-  #addFile({ path, content, repeatedKeys = [] }: SettingsFile): void {
+  #addFile({ path, content, repetitions }: SettingsFile): void {
     if (typeof content !== 'object' || content === null || Array.isArray(content)) {
       throw new QuorateError('CONFIG_INVALID', `${path} is not a JSON object of settings`);
     }
@@ -140,8 +141,7 @@ export class UserSettings {
       if (!isSettingKey(key)) {
         throw unknownSettingError(`"${key}" in ${path}`, closestSpelling(key, SETTING_KEYS), quote);
       }
-      const repeated = repeatedKeys.find(({ topKey }) => topKey === key);
-      this.#given.set(key, { raw, source: { from: 'file', name: path }, repeated });
+      this.#given.set(key, { raw, source: { from: 'file', name: path }, repetition: repetitions?.get(key) });
     }
   }
 
@@ -245,9 +245,9 @@ function invalidValueError(key: string, given: GivenValue, rule: string): Quorat
 }
 
 function misleadingValueError(key: string, given: GivenValue, problem: string | null): QuorateError | null {
-  const { repeated, source } = given;
-  if (repeated !== undefined) {
-    const message = `"${repeated.key}" is repeated on line ${repeated.line} of ${source.name}`;
+  const { repetition, source } = given;
+  if (repetition !== undefined) {
+    const message = `${key} is ambiguous in ${source.name}, ${repetition.message}`;
     return errorWithHint('CONFIG_INVALID', message, 'keep only one of the values');
   }
   if (problem === null) return null;

@@ -13,9 +13,13 @@ const LITERAL = /(?:true|false|null|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?)
 /** Converts a value, after those within it. `name` is that of the enclosing field, or empty at the top. */
 export type Reviver = (name: string, value: unknown) => unknown;
 
+/** Takes the error for a repeated field, whose last value then counts. `names` lead to it from the top. */
+export type RepetitionHandler = (error: JsonError, names: readonly string[]) => void;
+
 /** An error in the text, or one that the reviver has thrown, which is then the `cause`. */
 export class JsonError extends Error {
   readonly problem: string;
+  readonly line: number;
   readonly column: number;
 
   constructor(problem: string, textBefore: string, options?: ErrorOptions) {
@@ -23,13 +27,18 @@ export class JsonError extends Error {
     const column = (lines.at(-1)?.length ?? 0) + 1;
     super(`line ${lines.length}, column ${column}: ${problem}`, options);
     this.problem = problem;
+    this.line = lines.length;
     this.column = column;
   }
 }
 
 /** Throws a `JsonError`, which quotes nothing from the text but the name of a field. */
-export function parseStrictJson(text: string, revive: Reviver = (_name, value) => value): unknown {
-  return new JsonReader(text, revive).readAll();
+export function parseStrictJson(
+  text: string,
+  revive: Reviver = (_name, value) => value,
+  onRepetition?: RepetitionHandler,
+): unknown {
+  return new JsonReader(text, revive, onRepetition).readAll();
 }
 
 /** Names a field in an error. A name that is no word may be a secret in the wrong place. */
@@ -40,9 +49,12 @@ export function describeField(name: string): string {
 class JsonReader {
   readonly #text: string;
   readonly #revive: Reviver;
+  readonly #onRepetition: RepetitionHandler | undefined;
+  readonly #names: string[] = [];
   #at = 0;
 
-  constructor(text: string, revive: Reviver) {
+  constructor(text: string, revive: Reviver, onRepetition: RepetitionHandler | undefined) {
+    this.#onRepetition = onRepetition;
     this.#text = text;
     this.#revive = revive;
   }
@@ -74,9 +86,15 @@ class JsonReader {
       if (this.#peek() !== '"') throw this.#unexpected('a field name in double quotes');
       const start = this.#at;
       const name = this.#readString();
-      if (fields.has(name)) throw this.#error(`${describeField(name)} appears twice`, start);
+      this.#names.push(name);
+      if (fields.has(name)) {
+        const error = this.#error(`${describeField(name)} appears twice`, start);
+        if (this.#onRepetition === undefined) throw error;
+        this.#onRepetition(error, this.#names);
+      }
       if (!this.#skip(':')) throw this.#unexpected('a colon');
       fields.set(name, this.#readValue(name, depth));
+      this.#names.pop();
     });
     return Object.fromEntries(fields);
   }

@@ -406,7 +406,7 @@ test('a configuration file that cannot be read or is not a JSON object is reject
     await expect(readSettingsFile(file)).rejects.toMatchObject({ code: 'RESOURCE_UNAVAILABLE' });
     await writeFile(file, '{\n  "id": "n1",\n}\n');
     await expect(readSettingsFile(file)).rejects.toMatchObject({
-      message: expect.stringContaining(`${file}:3 is not valid JSON: `),
+      message: expect.stringContaining(`${file}:2 is not valid JSON: trailing comma`),
       details: { hint: expect.stringContaining('except the last') },
     });
     await writeFile(file, '');

@@ -125,9 +125,9 @@ test('a node starts at a misleading path only if its data is there already', asy
 });
 
 test.each([
-  ['{"data": "a",\n"data": "b"}', '"data" is repeated on line 2'],
-  ['{"auditWrites": ["a"], "auditWrit\\u0065s": ["b"]}', '"auditWrites" is repeated on line 1'],
-  ['{"principalWeights": {"user:a": 1,\n\n"user:a": 2}}', '"user:a" is repeated on line 3'],
+  ['{"data": "a",\n"data": "b"}', 'line 2, column 1: the field "data" appears twice'],
+  ['{"auditWrites": ["a"], "auditWrit\\u0065s": ["b"]}', 'the field "auditWrites" appears twice'],
+  ['{"principalWeights": {"user:a": 1,\n\n"user:a": 2}}', 'line 3, column 1: a field appears twice'],
   ['{"//": "a", "//": "\\"zone\\": {", "zone": "zone", "principalWeights": {"user:a": 1}}', 'accepted'],
 ])('the outcome of the file %j is %s', async (text, outcome) => {
   expect(outcomeOf(await fileWith(text))).toContain(outcome);
@@ -141,6 +141,14 @@ test.each([
   { standalone: false, id: 'n1', cluster: 'a', peers: 'n1=https://root:runner2@a:7401' },
 ])('the error for %j shows no secret', (flags) => {
   expect(outcomeOf({ flags })).toMatch(/^(?!accepted)(?![^]*runner2)/u);
+});
+
+test.each([
+  ['{\n"id": “n1”}', ':2 is not valid JSON: a typographic quotation mark'],
+  ['{\n"id": "n1" # first\n}', ':2 is not valid JSON: JSON does not allow comments'],
+  ['{\n"auditWrites": ["a/*",]}', ':2 is not valid JSON: trailing comma'],
+])('the error for the file %j has its place and cause', async (text, problem) => {
+  await expect(fileWith(text)).rejects.toThrow(problem);
 });
 
 test('a password file that is given as the configuration file is not shown', async () => {
