@@ -16,7 +16,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import type { Db } from 'quorate-kv';
 
-import { shellQuote } from '../../src/wire/bytes/printable.ts';
+import { shellQuote } from '../../src/base/printable.ts';
 import { run } from '../../test/support/engine/command.ts';
 import { provide } from '../../test/support/engine/system-packages.ts';
 import { Cluster } from '../../test/support/harness/cluster.ts';

@@ -1,8 +1,8 @@
 /** Runs a command line with a given set of commands: parsing, help, errors and exit codes. */
 import { type Command, CommanderError } from 'commander';
 
+import { shellQuote } from '../base/printable.ts';
 import { PACKAGE_VERSION } from '../server/runtime/host/package-files.ts';
-import { shellQuote } from '../wire/bytes/printable.ts';
 import { QuorateError } from '../wire/errors.ts';
 import { stripUrlCredentials } from '../wire/names/endpoints.ts';
 import { RESTORE_ONCE_HINT } from '../wire/restore-hints.ts';
@@ -13,6 +13,7 @@ import type { RunWithClient } from './command/context.ts';
 import { hintForEtcdFlag } from './command/etcd-flags.ts';
 import { resolveConnection } from './command/resolve-connection.ts';
 import { restoreFullHelp } from './command/short-help.ts';
+import { withEscapedStderr } from './terminal/escaping-stream.ts';
 import { EXIT, exitCodeOf } from './terminal/exit-codes.ts';
 import {
   formatError,
@@ -38,7 +39,7 @@ export type AddCommands = (program: Command, context: ProgramContext) => void;
 /** Runs one command line and returns the exit code. Never throws. */
 export async function runProgram(addCommands: AddCommands, argv: readonly string[], io: Io): Promise<number> {
   let code: number = EXIT.ok;
-  const program = createProgram(addCommands, io, (ended) => {
+  const program = createProgram(addCommands, withEscapedStderr(io), (ended) => {
     code = ended;
   });
   if (argv.includes('--all')) restoreFullHelp(program);

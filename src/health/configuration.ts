@@ -4,6 +4,7 @@
 
 import { formatDuration } from '../base/format.ts';
 import { isNodejsTooOld, MIN_NODEJS_MAJOR } from '../base/nodejs-version.ts';
+import { shellQuote } from '../base/printable.ts';
 import { isLoopback } from '../wire/names/networks.ts';
 import type { Finding } from './finding-causes.ts';
 import type { HealthCheckInput, RespondingNode } from './health-check-input.ts';
@@ -205,7 +206,7 @@ export function checkClientCredentials({ responding }: HealthCheckInput): readon
         },
       ];
     }
-    const what = `${fact}. Run quorate certs --renew ${user} with --dir set to the directory containing the cluster's ca.key, and deploy the new files to the client`;
+    const what = `${fact}. Run quorate certs --renew ${shellQuote(user)} with --dir set to the directory containing the cluster's ca.key, and deploy the new files to the client`;
     return [{ cause: 'client-certificate-expiring', nodes: [], what, command: null }];
   });
 }

@@ -1,7 +1,7 @@
 /** The check for old data that a node keeps because it may have writes that the cluster lacks. */
 
 import type { NodeStatus } from '../admin/status.ts';
-import { shellQuote } from '../wire/bytes/printable.ts';
+import { shellQuote } from '../base/printable.ts';
 import type { Finding } from './finding-causes.ts';
 import type { HealthCheckInput } from './health-check-input.ts';
 import { currentMembers, statusesOf } from './report.ts';

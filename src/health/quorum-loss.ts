@@ -4,6 +4,7 @@
  */
 
 import { isConnectedTo, type NodeStatus } from '../admin/status.ts';
+import { shellQuote } from '../base/printable.ts';
 import type { Finding } from './finding-causes.ts';
 import { type HealthCheckInput, isRejoinStalled } from './health-check-input.ts';
 import { currentMembers, statusesOf } from './report.ts';
@@ -66,7 +67,7 @@ function describeTotalLoss({ report }: HealthCheckInput): Pick<Finding, 'what' |
   const cluster = statusesOf(report.nodes)[0]?.cluster;
   const what =
     'permanent quorum loss, writes are unavailable: data is corrupt or missing on every node, so automatic repair is impossible. ' +
-    `Create new data directories from a backup with quorate snapshot restore (--cluster ${cluster} --peers ${peers.join(',')}), ` +
+    `Create new data directories from a backup with quorate snapshot restore (--cluster ${cluster} --peers ${shellQuote(peers.join(','))}), ` +
     'and if that succeeds, restart all nodes with them. Writes since the backup will be lost. ' +
     'Keep the old directories: quorate snapshot save ' +
     '--data salvages readable data from the data directory of a stopped node, or from its lost/ subdirectory';

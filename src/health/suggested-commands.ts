@@ -3,7 +3,7 @@
  * container or a shell runs it. So whatever starts, stops or destroys something is said in words, and a
  * command needs no editing.
  */
-import { shellQuote } from '../wire/bytes/printable.ts';
+import { shellQuote } from '../base/printable.ts';
 import type { HealthCheckInput } from './health-check-input.ts';
 
 /** The name of the cluster that `quorate demo` starts. */

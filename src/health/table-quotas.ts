@@ -4,7 +4,7 @@
  */
 
 import type { NodeStatus } from '../admin/status.ts';
-import { escapeControlCharacters, shellQuote } from '../wire/bytes/printable.ts';
+import { escapeControlCharacters, shellQuote } from '../base/printable.ts';
 import type { Finding } from './finding-causes.ts';
 import type { HealthCheckInput } from './health-check-input.ts';
 import { threshold } from './thresholds.ts';
@@ -39,7 +39,7 @@ export function checkTableQuotas(facts: HealthCheckInput): readonly Finding[] {
     const { count, max, largest } = tables[table];
     const free = max - count;
     if (largest === null) return [];
-    const principal = escapeControlCharacters(largest.principal);
+    const { principal } = largest;
     if (largest.count >= free) {
       const what = `${principal} has ${largest.count} of ${max} ${rows} and has reached its quota: the remaining ${free} are reserved for other principals. To release all of them${as}, run quorate ${end} --principal ${shellQuote(principal)}`;
       return [{ cause: 'quota-reached', nodes: [], what, command: `quorate ${list}` }];
@@ -53,9 +53,8 @@ export function checkTableQuotas(facts: HealthCheckInput): readonly Finding[] {
 export function checkFencedWrites(facts: HealthCheckInput): readonly Finding[] {
   const lastFencedWrite = tableUsageOf(facts)?.lastFencedWrite ?? null;
   if (lastFencedWrite === null || lastFencedWrite.msAgo >= threshold('fencedMs')) return [];
-  const prefix = escapeControlCharacters(lastFencedWrite.prefix);
-  const principal = escapeControlCharacters(lastFencedWrite.principal);
-  const what = `writes under ${prefix} are rejected without a fencing token: ${principal} has bound that prefix to a lock`;
+  const { prefix, principal } = lastFencedWrite;
+  const what = `writes under ${escapeControlCharacters(prefix)} are rejected without a fencing token: ${principal} has bound that prefix to a lock`;
   const command = `quorate fence list --principal ${shellQuote(principal)}`;
   return [{ cause: 'writes-fenced', nodes: [], what, command }];
 }

@@ -1,6 +1,7 @@
 /** How an import or export tells the user what it does. */
+
+import { escapeControlCharacters } from '../base/printable.ts';
 import type { Bytes } from '../ops/records.ts';
-import { escapeControlCharacters } from '../wire/bytes/printable.ts';
 
 export interface MigrationReporter {
   /** Reports the present state. It is called often, and each line replaces the one before. */

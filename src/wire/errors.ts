@@ -1,3 +1,4 @@
+import { printableLines, printableMessage } from '../base/printable.ts';
 import { isErrorLike, messageOf } from './thrown.ts';
 
 /** Whether a failed write took effect. `unknown` means that it may have taken effect, or still may. */
@@ -258,15 +259,17 @@ export class QuorateError extends Error {
    * Creates an error, for example to simulate a failure in a test.
    *
    * @param code - The error code, which determines `retryable`.
-   * @param message - A description of the failure.
+   * @param message - A description of the failure. Control characters are escaped, and a very long message
+   * is shortened.
    * @param init - The outcome, details and cause.
    */
   constructor(code: ErrorCode, message: string, init: QuorateErrorInit = {}) {
-    super(message, init.cause === undefined ? undefined : { cause: init.cause });
+    super(printableMessage(message), init.cause === undefined ? undefined : { cause: init.cause });
     this.code = code;
     this.retryable = ERROR_CODES[code].retryable;
     this.outcome = init.outcome ?? ERROR_CODES[code].outcome;
-    this.details = init.details ?? {};
+    const { details = {} } = init;
+    this.details = details.hint === undefined ? details : { ...details, hint: printableLines(details.hint) };
   }
 
   static {

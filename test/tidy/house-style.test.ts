@@ -45,6 +45,22 @@ test('the product, the tests and the scripts are TypeScript', () => {
   expect(found.toSorted()).toEqual(JAVASCRIPT.toSorted());
 });
 
+/** An interpolation in a suggested command, after the command's words or after one of its options. */
+const COMMAND_ARGUMENT =
+  /\bquorate(?: [a-z-]+){1,2}(?: [A-Z]+| --[a-z-]+| \$\{[^}]*\})* '?\$\{(?!shellQuote)([^}]*)\}/gu;
+/** IDs of members and writes, ports and fixed words, none of which can contain a special character. */
+const SAFE_ARGUMENT =
+  /^(?:(?:run\.settings\.)?id|ids\b.*|nodeId|initialMember|replica|stopped|operation|other|how)$/u;
+
+test("suggested commands quote users' text", () => {
+  const unquoted = (text: string): readonly string[] =>
+    [...text.matchAll(COMMAND_ARGUMENT)].flatMap(([command, argument = '']) =>
+      SAFE_ARGUMENT.test(argument) ? [] : [command],
+    );
+  expect(codeFiles('src').flatMap(({ text }) => unquoted(text))).toEqual([]);
+  expect(unquoted(`quorate locks --name '\${name}' shows the holder`)).toHaveLength(1);
+});
+
 /** The option `retry` between the title of a test and its function. */
 const RETRIED = /['"`],\s*\{[^{}]*\bretry:[^{}]*\},\s*(?:async )?\(/u;
 

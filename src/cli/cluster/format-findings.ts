@@ -1,9 +1,9 @@
 /** Formats findings for a terminal, in the same way for `doctor` and `status`. */
 import type { Command } from 'commander';
 
+import { escapeControlCharacters, shellQuote } from '../../base/printable.ts';
 import { FINDING_CAUSES, type Finding } from '../../health/finding-causes.ts';
 import { withFlags } from '../../health/suggested-commands.ts';
-import { escapeControlCharacters, shellQuote } from '../../wire/bytes/printable.ts';
 import { colorize } from '../terminal/format-error.ts';
 
 const COLORS = { critical: 'red', warning: 'yellow', note: 'cyan' } as const;

@@ -1,5 +1,6 @@
 /** Formats the table of zones for a terminal, in the same way for `status` and `doctor`. */
 import { formatFailoverLoad, formatHealthyCount, type ZoneHealth } from '../../health/zones.ts';
+import { type Cell, styledCell } from '../terminal/cell.ts';
 import { colorize } from '../terminal/format-error.ts';
 import type { Output } from '../terminal/output.ts';
 import { columnWidths, formatTableRow } from '../terminal/table.ts';
@@ -13,13 +14,13 @@ export function formatZones(
 ): readonly string[] {
   const rows = zones.map((health) => [
     health.zone,
-    health.state === 'up' ? health.state : colorize(color, 'red', health.state),
+    health.state === 'up' ? health.state : styledCell(color, 'red', health.state),
     formatHealthyCount(health.voters),
     formatHealthyCount(health.replicas),
     formatFailoverLoad(health),
-    health.missingShare === 'minority' ? health.ifLost : colorize(color, 'yellow', health.ifLost),
+    health.missingShare === 'minority' ? health.ifLost : styledCell(color, 'yellow', health.ifLost),
   ]);
   const widths = columnWidths([COLUMNS, ...rows], Infinity);
-  const line = (cells: readonly string[]): string => formatTableRow(cells, widths, Infinity);
+  const line = (cells: readonly Cell[]): string => formatTableRow(cells, widths, Infinity);
   return [colorize(color, 'bold', line(COLUMNS)), ...rows.map(line)];
 }

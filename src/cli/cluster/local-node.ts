@@ -2,6 +2,7 @@
 import { readdir, readFile, stat } from 'node:fs/promises';
 import * as v from 'valibot';
 
+import { shellQuote } from '../../base/printable.ts';
 import { decodeTextFile } from '../../wire/bytes/text-file.ts';
 import { errorCodeOf } from '../../wire/thrown.ts';
 import type { Io } from '../terminal/io.ts';
@@ -55,7 +56,7 @@ export async function localNodeHint(env: Io['env']): Promise<string | null> {
       JSON.parse(decodeTextFile(await readFile(path)) ?? ''),
     );
     const address = advertise ?? toDialAddress(client);
-    const flags = `--endpoints ${address}${tls === null ? '' : ` ${TLS_FLAG}`}`;
+    const flags = `--endpoints ${shellQuote(address)}${tls === null ? '' : ` ${TLS_FLAG}`}`;
     return `a node is installed on this host; if it is running, connect with ${flags}`;
   } catch (error) {
     if (errorCodeOf(error) === 'ENOENT') return null;

@@ -11,8 +11,8 @@ import {
   progressOf,
 } from '../../health/report.ts';
 import { formatFreeSpace } from '../../health/resources.ts';
+import { type Cell, styledCell } from '../terminal/cell.ts';
 import { type Column, selectFittingColumns } from '../terminal/columns.ts';
-import { colorize } from '../terminal/format-error.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
 import { formatFindings } from './format-findings.ts';
 import { formatZones } from './format-zones.ts';
@@ -53,7 +53,8 @@ export async function printStatus(
     rows.map(({ cells }) => cells),
     out.width,
   );
-  const pick = (cells: readonly string[]): readonly string[] => indexes.map((index) => cells[index] ?? '');
+  const pick = <T extends Cell>(cells: readonly T[]): readonly T[] =>
+    cells.filter((_, index) => indexes.includes(index));
   await out.printMany(
     pick(COLUMNS.map(({ name }) => name)),
     rows.map((row) => ({ ...row, cells: pick(row.cells) })),
@@ -63,13 +64,13 @@ export async function printStatus(
   if (out.format !== 'table') return;
   for (const node of nodes) {
     const reason = notServingReason(node);
-    if (reason !== null) await out.write(`${node.id}: ${reason}\n`);
+    if (reason !== null) await out.writeText(`${node.id}: ${reason}\n`);
     if (node.relayedBy !== undefined) {
-      await out.write(`${node.id}: no direct connection; status relayed by ${node.relayedBy}\n`);
+      await out.writeText(`${node.id}: no direct connection; status relayed by ${node.relayedBy}\n`);
     }
   }
-  if (zones.length > 0) await out.write(`\n${formatZones(zones, out).join('\n')}\n`);
-  if (findings.length > 0) await out.write(`\n${formatFindings(findings, out.color).join('\n')}\n`);
+  if (zones.length > 0) await out.writeText(`\n${formatZones(zones, out).join('\n')}\n`);
+  if (findings.length > 0) await out.writeText(`\n${formatFindings(findings, out.color).join('\n')}\n`);
 }
 
 /** Returns why a node is unreachable or not serving yet; null if it serves or gives no reason. */
@@ -98,7 +99,7 @@ function toNodeRow(report: ClusterReport, node: NodeReport, color: boolean): Out
           ...progressCells(report, status),
           formatValueSizes(status),
           isLowOnDisk(status)
-            ? colorize(color, 'yellow', `${formatFreeSpace(status)} (low)`)
+            ? styledCell(color, 'yellow', `${formatFreeSpace(status)} (low)`)
             : formatFreeSpace(status),
           client,
         ];
@@ -117,7 +118,7 @@ function toNodeRow(report: ClusterReport, node: NodeReport, color: boolean): Out
  * Colors a node's state: the leader green, a node that is down red, a follower or replica plain, and all
  * others yellow.
  */
-function colorState(state: string, color: boolean): string {
+function colorState(state: string, color: boolean): Cell {
   if (state === 'follower' || state === 'replica') return state;
-  return colorize(color, state === 'leader' ? 'green' : state === 'down' ? 'red' : 'yellow', state);
+  return styledCell(color, state === 'leader' ? 'green' : state === 'down' ? 'red' : 'yellow', state);
 }

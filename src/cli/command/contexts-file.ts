@@ -2,8 +2,8 @@
 import { readFileSync, statSync } from 'node:fs';
 import * as v from 'valibot';
 
+import { shellQuote } from '../../base/printable.ts';
 import { contextsPath } from '../../client/contexts.ts';
-import { shellQuote } from '../../wire/bytes/printable.ts';
 import { describeField, parseStrictJson } from '../../wire/bytes/strict-json.ts';
 import { decodeTextFile } from '../../wire/bytes/text-file.ts';
 import { errorWithHint, invalidArgumentError, type QuorateError } from '../../wire/errors.ts';

@@ -2,6 +2,7 @@
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 
+import { shellQuote } from '../../base/printable.ts';
 import { contextsPath } from '../../client/contexts.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
 import {
@@ -61,7 +62,7 @@ export async function setContext(
   };
   await writeContexts(io, { current, contexts: new Map(contexts).set(name, context) });
   io.stderr.write(
-    `saved context ${name}${current === name ? '' : `; switch to it with quorate context use ${name}`}\n`,
+    `saved context ${name}${current === name ? '' : `; switch to it with quorate context use ${shellQuote(name)}`}\n`,
   );
 }
 

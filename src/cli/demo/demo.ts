@@ -1,9 +1,11 @@
 /** `quorate demo`: a cluster that runs until this process exits. */
 
+import { escapeControlCharacters } from '../../base/printable.ts';
 import { TcpProxy } from '../../server/runtime/host/tcp-proxy.ts';
 import { DEFAULT_CLIENT_PORT } from '../../wire/defaults.ts';
 import { errorWithHint } from '../../wire/errors.ts';
 import { fetchEndpointStatuses } from '../cluster/init-cluster.ts';
+import { unescaped } from '../terminal/escaping-stream.ts';
 import { EXIT, type ExitCode } from '../terminal/exit-codes.ts';
 import { colorize, hasColor } from '../terminal/format-error.ts';
 import type { Io } from '../terminal/io.ts';
@@ -62,7 +64,7 @@ export async function runDemo(flags: DemoFlags, io: Io): Promise<ExitCode> {
     }
     started = true;
     if (!flags.shell) return await printReadyAndWaitForStop(cluster, dir, io, stopping);
-    io.stderr.write(formatBanner(cluster, dir, hasColor(io.stderr, io.env)));
+    unescaped(io.stderr).write(formatBanner(cluster, dir, hasColor(io.stderr, io.env)));
     const shell = new Shell(io);
     printNotice = (line) => shell.printNotice(line);
     return await runShell(shell, { cluster, dir, io, stopping, format: flags.output });
@@ -187,7 +189,7 @@ function formatBanner(cluster: DemoCluster, dir: DemoDirectory, color: boolean):
     ),
     '',
     `  console    ${cluster.consoleUrl} ${dim(`(to watch a failover: ${fault})`)}`,
-    `  data, logs ${dir.path} ${dim(`(${lifetime})`)}`,
+    `  data, logs ${escapeControlCharacters(dir.path)} ${dim(`(${lifetime})`)}`,
     '',
     `  Try: ${dim(`put greeting hello · get greeting · status · ${fault} · get greeting`)}`,
     '',

@@ -7,6 +7,7 @@ import { split } from 'shlex';
 import { connect, type Db } from '../../client/index.ts';
 import { invalidArgumentError, type QuorateError } from '../../wire/errors.ts';
 import { rewriteHelpCommand, toUsageError } from '../command/commander-setup.ts';
+import { unescaped } from '../terminal/escaping-stream.ts';
 import { EXIT, type ExitCode, exitCodeOf } from '../terminal/exit-codes.ts';
 import { colorize, formatError, hasColor, toQuorateError, withHint } from '../terminal/format-error.ts';
 import type { Io } from '../terminal/io.ts';
@@ -86,7 +87,7 @@ export class Shell {
   #openReadline(cluster: DemoCluster, interrupt: () => void): Interface {
     const lines = createInterface({
       input: this.#io.stdin,
-      ...(this.#terminal ? { output: this.#io.stderr } : {}),
+      ...(this.#terminal ? { output: unescaped(this.#io.stderr) } : {}),
       terminal: this.#terminal,
       historySize: HISTORY_LINES,
       prompt: colorize(hasColor(this.#io.stderr, this.#io.env), 'cyan', 'quorate> '),
@@ -128,14 +129,15 @@ export class Shell {
       thrown instanceof CommanderError
         ? toUsageError(thrown, 'help lists the commands')
         : withRestartHint(toQuorateError(thrown));
-    this.#io.stderr.write(formatError(error, false, hasColor(this.#io.stderr, this.#io.env)));
+    unescaped(this.#io.stderr).write(formatError(error, false, hasColor(this.#io.stderr, this.#io.env)));
     if (this.#code === EXIT.ok) this.#code = exitCodeOf(error);
   }
 
   /** Prints a message above the line that the user is typing. */
   printNotice(line: string): void {
     const typing = this.#terminal && this.#lines !== null && this.#running === null;
-    this.#io.stderr.write(`${typing ? '\r\u001b[K' : ''}${line}\n`);
+    if (typing) unescaped(this.#io.stderr).write('\r\u001b[K');
+    this.#io.stderr.write(`${line}\n`);
     if (typing) this.#prompt();
   }
 

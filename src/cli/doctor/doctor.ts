@@ -72,7 +72,7 @@ export async function printDiagnosis(out: Output, diagnosis: Diagnosis): Promise
   }
   const lines = [formatSummary(diagnosis), ...formatFindings(findings, out.color)];
   if (zones.length > 0) lines.push('', ...formatZones(zones, out));
-  await out.write(lines.map((line) => `${line}\n`).join(''));
+  await out.writeText(lines.map((line) => `${line}\n`).join(''));
 }
 
 function formatSummary({ report, leader, findings }: Diagnosis): string {

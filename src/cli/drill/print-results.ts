@@ -19,7 +19,7 @@ export async function printDrill(
   out: Output,
   record: DrillRecord & { readonly measured: DrillMeasurements },
 ): Promise<void> {
-  if (out.format === 'json') return await out.write(`${toPrintableJson(record)}\n`);
+  if (out.format === 'json') return await out.writeText(`${toPrintableJson(record)}\n`);
   const rows = measurementRows(record.measured).map(([name, value]) => ({
     json: null,
     raw: `${name}\t${value}`,
@@ -95,7 +95,7 @@ export async function printFailureHistory(
   const sums = summarizeDrills(drills, now);
   const real = computeReliability(failovers, now);
   if (out.format === 'json') {
-    return await out.write(`${toPrintableJson({ ...sums, drills, reliability: real, failovers })}\n`);
+    return await out.writeText(`${toPrintableJson({ ...sums, drills, reliability: real, failovers })}\n`);
   }
   const lines = [
     ...drills.map((each) => ({ at: each.at, line: toDrillRow(each) })),
@@ -108,7 +108,7 @@ export async function printFailureHistory(
   );
   if (out.format !== 'table') return;
   for (const each of [formatDrillSummary(sums), formatReliability(real)]) {
-    await out.write(`${colorize(out.color, 'bold', each)}\n`);
+    await out.writeText(`${colorize(out.color, 'bold', each)}\n`);
   }
 }
 

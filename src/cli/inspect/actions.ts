@@ -6,6 +6,7 @@
 import { stat } from 'node:fs/promises';
 import type { Writable } from 'node:stream';
 
+import { shellQuote } from '../../base/printable.ts';
 import { loadBackupState } from '../../server/restore/backups/new-cluster.ts';
 import { type LogListingItem, listLog } from '../../server/restore/inspection/log-listing.ts';
 import type { StartCheck } from '../../server/restore/inspection/offline-directory.ts';
@@ -21,6 +22,7 @@ import { errorWithHint, invalidArgumentError } from '../../wire/errors.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
 import type { ClientFlags } from '../command/client-flags.ts';
 import { manifestFields } from '../snapshot/verify-restore.ts';
+import { toPrintableJson } from '../terminal/bytes-to-text.ts';
 import { type NamedValues, printNamedValues } from '../terminal/named-values.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
 
@@ -40,7 +42,7 @@ export async function inspectLog(
   };
   await out.printMany(['INDEX', 'TERM', 'KIND', 'BYTES', 'OPERATIONS'], lines());
   const verdict = await checkNodeCanStart(directory);
-  if (out.format === 'json') await out.write(`${JSON.stringify(toStartCheckJson(verdict))}\n`);
+  if (out.format === 'json') await out.writeText(`${toPrintableJson(toStartCheckJson(verdict))}\n`);
   if (verdict.verdict === 'rejected') throw verdict.error;
   stderr.write(`${describeWhetherNodeCanStart(verdict)}\n`);
   throwIfCorrupt(path, corruption, 'a node can still start from this directory, as described above');
@@ -88,7 +90,7 @@ function describeWhetherNodeCanStart(verdict: Exclude<StartCheck, { verdict: 're
 function throwIfCorrupt(
   path: string,
   corruption: readonly string[],
-  hint = `run quorate inspect log ${path} to check whether a node can still start`,
+  hint = `run quorate inspect log ${shellQuote(path)} to check whether a node can still start`,
 ): void {
   const [first, ...more] = corruption;
   if (first === undefined) return;
@@ -156,7 +158,7 @@ export async function inspectIdentity(out: Output, path: string): Promise<void> 
 
 export async function inspectSnapshot(out: Output, path: string): Promise<void> {
   if (await isFile(path)) {
-    const hint = `use quorate snapshot verify ${path} to check a snapshot file`;
+    const hint = `use quorate snapshot verify ${shellQuote(path)} to check a snapshot file`;
     throw invalidArgumentError(`${path} is a file, not a data directory`, hint);
   }
   await using directory = await openOfflineDirectory(path);

@@ -1,6 +1,7 @@
 /** The action of `export keys`. */
+
+import { shellQuote } from '../../base/printable.ts';
 import type { Db, Entry } from '../../client/index.ts';
-import { shellQuote } from '../../wire/bytes/printable.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
 import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import type { CommandContext } from '../command/context.ts';
@@ -49,7 +50,7 @@ export async function exportKeys(
     }
     yield piece + FOOTER_LINE;
   }
-  if (file === '-') for await (const piece of pieces()) await out.write(piece);
+  if (file === '-') for await (const piece of pieces()) await out.writeData(piece);
   else await replaceFile(file, pieces());
   const { exported, expired, leased, coordination } = counts;
   if (coordination > 0) printNotice(`lock and queue keys skipped: ${coordination}`);

@@ -13,6 +13,7 @@ import { existsSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import path from 'node:path';
 
+import { shellQuote } from '../../base/printable.ts';
 import { jobIdFromKey } from '../../client/arguments/job-ids.ts';
 import type { Db } from '../../client/index.ts';
 import type { KeyChange } from '../../kv/records/change-log.ts';
@@ -23,7 +24,6 @@ import {
 } from '../../server/restore/inspection/lost-state.ts';
 import { NOT_A_DATA_DIRECTORY_HINT } from '../../server/restore/inspection/offline-directory.ts';
 import { bytesToJson } from '../../wire/bytes/json-bytes.ts';
-import { shellQuote } from '../../wire/bytes/printable.ts';
 import { errorWithHint, invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import {
   parseJobState,
@@ -85,7 +85,7 @@ export async function exportLostKeys(
     }
     yield FOOTER_LINE;
   }
-  if (file === '-') for await (const piece of pieces()) await out.write(piece);
+  if (file === '-') for await (const piece of pieces()) await out.writeData(piece);
   else await replaceFile(file, pieces());
   printNotice(
     `locks, job attempts and retries, and access rules are not exported; quorate snapshot save FILE --data ${shellQuote(dir)} saves everything`,

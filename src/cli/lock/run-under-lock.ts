@@ -8,6 +8,7 @@ import type { Writable } from 'node:stream';
 import { setInterval } from 'node:timers/promises';
 import type { Command } from 'commander';
 
+import { shellQuote } from '../../base/printable.ts';
 import { sequentialKeyText, waitQueuePrefixText } from '../../client/coordination/wait-queue.ts';
 import { connect, type Db, type LockHandle } from '../../client/index.ts';
 import { writeRejectionReason } from '../../health/diagnose.ts';
@@ -106,10 +107,10 @@ async function acquireLock(
     if (!QuorateError.is(error)) throw error;
     if (error.outcome !== 'unknown') {
       if (error.code !== 'TIMEOUT') throw error;
-      const electionHint = `quorate scan '${waitQueuePrefixText(kind, name)}' lists the candidates; the first is the leader`;
+      const electionHint = `quorate scan ${shellQuote(waitQueuePrefixText(kind, name))} lists the candidates; the first is the leader`;
       throw withHint(
         error,
-        kind === 'lock' ? `quorate locks --name '${name}' shows the holder` : electionHint,
+        kind === 'lock' ? `quorate locks --name ${shellQuote(name)} shows the holder` : electionHint,
       );
     }
     // The write that adds this client's key to the lock's wait queue may still be committed. It is safe to

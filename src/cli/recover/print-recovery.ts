@@ -108,7 +108,7 @@ export async function printResult(
   before: RecoveryAssessment | null,
   nowMs: number,
 ): Promise<void> {
-  if (out.format === 'json') return await out.write(`${toPrintableJson(toJson(result, before))}\n`);
+  if (out.format === 'json') return await out.writeText(`${toPrintableJson(toJson(result, before))}\n`);
   if (result.kind === 'possible') {
     const flag = before === null ? '' : flagsFor(before);
     return await printLines(out, [
@@ -158,5 +158,5 @@ function toJson(result: RecoveryResult, before: RecoveryAssessment | null): obje
 }
 
 async function printLines(out: Output, lines: readonly string[]): Promise<void> {
-  await out.write(lines.map((line) => `${toPrintableText(line)}\n`).join(''));
+  await out.writeText(lines.map((line) => `${toPrintableText(line)}\n`).join(''));
 }

@@ -16,7 +16,7 @@ export function requireNoDataLoss(salvaged: SalvagedState, consent: string): voi
   salvaged.machine.close();
   const summary = `acknowledged writes may be lost: the data can be salvaged up to revision ${revision} (keys: ${keyCount})`;
   const hint = `nothing was changed. If you have no newer backup or copy, and accept the loss, ${consent}`;
-  throw errorWithHint('CORRUPT', [summary, ...describeDataLoss(salvaged)].join('\n- '), hint);
+  throw errorWithHint('CORRUPT', [summary, ...describeDataLoss(salvaged)].join('; '), hint);
 }
 
 /** Converts a failed system call to IO_FAILED, and replaces the hints that are meant for a starting node. */

@@ -2,6 +2,7 @@
 import { stat } from 'node:fs/promises';
 
 import { formatDuration } from '../../base/format.ts';
+import { shellQuote } from '../../base/printable.ts';
 import { name, peers } from '../../server/config/setting-kinds.ts';
 import { newCertificatesHint } from '../../server/config/start-hints.ts';
 import type { RestoreTarget } from '../../server/restore/archive/restore-point.ts';
@@ -143,10 +144,10 @@ export async function restoreSnapshot(
   io.stderr.write(describeRestoredAccess(made));
   io.stderr.write(
     `Copy each directory to its host, and start it there: quorate start --id ${ids[0]} --data DIRECTORY ` +
-      `--cluster ${clusterName} --peers ${members} …\n`,
+      `--cluster ${clusterName} --peers ${shellQuote(members)} …\n`,
   );
   if (ids.length === 1) {
-    io.stderr.write(`For standalone mode, use --standalone instead of --peers ${members}.\n`);
+    io.stderr.write(`For standalone mode, use --standalone instead of --peers ${shellQuote(members)}.\n`);
   } else {
     io.stderr.write('Do not repeat the restore on the other hosts: each run creates a different cluster.\n');
   }

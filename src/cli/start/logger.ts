@@ -11,6 +11,7 @@ import type { Logger } from 'pino';
 import { createLogger, type LogSettings } from '../../server/runtime/host/json-logger.ts';
 import { bufferedChunksOf, makeNonBlocking } from '../../transport/node-internals/streams.ts';
 import { messageOf } from '../../wire/thrown.ts';
+import { unescaped } from '../terminal/escaping-stream.ts';
 import { EXIT, type ExitCode, exitCodeOf } from '../terminal/exit-codes.ts';
 import { logError, toQuorateError } from '../terminal/format-error.ts';
 import { type Io, waitForFlush } from '../terminal/io.ts';
@@ -29,9 +30,10 @@ export async function runWithLog(
   io: Io,
   run: (log: Logger) => Promise<void>,
 ): Promise<ExitCode> {
-  const stream = createLogStream(io);
-  const log = createLogger(settings, stream, isJournal(io.stderr, io.env));
-  const logsFatalErrors = io.stderr.isTTY !== true && settings.logLevel !== 'silent';
+  const stderr = unescaped(io.stderr);
+  const stream = createLogStream({ stdout: io.stdout, stderr });
+  const log = createLogger(settings, stream, isJournal(stderr, io.env));
+  const logsFatalErrors = stderr.isTTY !== true && settings.logLevel !== 'silent';
   ignoreUserSignals(log);
   process.removeAllListeners('warning');
   process.on('warning', ({ name, message }) => log.warn({ warning: name }, message));
@@ -51,7 +53,7 @@ export async function runWithLog(
     return exitCodeOf(error);
   } finally {
     // For standard error itself, run-process.ts waits.
-    if (stream !== io.stderr) await waitForFlush(stream, LOG_FLUSH_MS);
+    if (stream !== stderr) await waitForFlush(stream, LOG_FLUSH_MS);
   }
 }
 

@@ -7,9 +7,9 @@ import { hostname } from 'node:os';
 import path from 'node:path';
 import type { Command } from 'commander';
 
+import { shellQuote } from '../../base/printable.ts';
 import { CERTS_HINT } from '../../server/access/certificates/tls-files.ts';
 import type { NodeSettings } from '../../server/config/settings.ts';
-import { shellQuote } from '../../wire/bytes/printable.ts';
 import type { QuorateError } from '../../wire/errors.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import { withHint } from '../terminal/format-error.ts';
@@ -56,7 +56,7 @@ function certsCommandHint({ id, peers, tls }: NodeSettings, { image }: Invocatio
   const isMadeThere = tls !== null && path.basename(tls) === id;
   const output = isMadeThere ? path.dirname(tls) : 'certs';
   const command = `quorate certs --dir ${shellQuote(output)} --peers ${shellQuote(own.join())}`;
-  const copy = isMadeThere || tls === null ? '' : ` && cp ${output}/${id}/* ${shellQuote(tls)}`;
+  const copy = isMadeThere || tls === null ? '' : ` && cp ${shellQuote(output)}/${id}/* ${shellQuote(tls)}`;
   return `to issue a certificate for ${id}, run the following command (${output} must contain the cluster's ca.key):\n  ${command}${copy}`;
 }
 

@@ -1,4 +1,5 @@
 /** Selects the columns of a table that fit into the terminal. */
+import type { Cell } from './cell.ts';
 import { tableWidth } from './table.ts';
 
 export interface Column {
@@ -16,7 +17,7 @@ export interface Column {
  */
 export function selectFittingColumns(
   columns: readonly Column[],
-  rows: readonly (readonly string[])[],
+  rows: readonly (readonly Cell[])[],
   width: number,
 ): readonly number[] {
   const rankOf = (index: number): number => columns[index]?.rank ?? -1;

@@ -2,10 +2,11 @@
 import { styleText } from 'node:util';
 import type { Logger } from 'pino';
 
+import { printableLines } from '../../base/printable.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { isProxyError } from '../../wire/proxy-failures.ts';
 import { TLS_REQUIRED, TLS_UNSUPPORTED } from '../../wire/tls-failures.ts';
-import { escapeKeepingNewlines, toPrintableJson } from './bytes-to-text.ts';
+import { toPrintableJson } from './bytes-to-text.ts';
 import type { OutputStream } from './io.ts';
 
 /**
@@ -15,19 +16,27 @@ import type { OutputStream } from './io.ts';
 export function formatError(error: QuorateError, json: boolean, color = false, clusterFlags = ''): string {
   const { code, outcome, retryable, details } = error;
   const message = redactPasswords(error.message);
+  const stack = stackFramesOf(error);
   if (json) {
     const { hint, ...facts } = details;
-    return `${toPrintableJson({ code, message, outcome, retryable, ...facts, hint })}\n`;
+    return `${toPrintableJson({ code, message, outcome, retryable, ...facts, hint, stack })}\n`;
   }
-  const lines = [`${colorize(color, 'red', `error[${code}]:`)} ${escapeKeepingNewlines(message)}`];
+  const lines = [`${colorize(color, 'red', `error[${code}]:`)} ${message}`];
+  lines.push(...(stack ?? []));
   if (outcome === 'unknown' && code !== 'INTERNAL') lines.push('the outcome of the operation is unknown');
   const hint = hintOf(error, clusterFlags);
-  if (hint !== undefined) lines.push(`${colorize(color, 'cyan', 'hint:')} ${escapeKeepingNewlines(hint)}`);
+  if (hint !== undefined) lines.push(`${colorize(color, 'cyan', 'hint:')} ${hint}`);
   return `${lines.join('\n')}\n`;
 }
 
+/** Returns where a bug has occurred; undefined for other errors. */
+function stackFramesOf({ code, cause }: QuorateError): readonly string[] | undefined {
+  if (code !== 'INTERNAL' || !Error.isError(cause)) return undefined;
+  return printableLines(cause.stack ?? '').match(/^ +at .*/gmu) ?? undefined;
+}
+
 export function logError(log: Logger, error: QuorateError, hint = hintOf(error, '')): void {
-  log.error({ code: error.code, hint }, redactPasswords(error.message));
+  log.error({ code: error.code, hint, stack: stackFramesOf(error) }, redactPasswords(error.message));
 }
 
 /** Many errors repeat an argument, which may be a URL with a password in the wrong place. */
@@ -116,14 +125,15 @@ export function withHint(
 /** Converts anything that was thrown into a QuorateError. */
 export function toQuorateError(thrown: unknown): QuorateError {
   if (QuorateError.is(thrown)) return thrown;
-  const message = Error.isError(thrown) ? (thrown.stack ?? thrown.message) : String(thrown);
-  return new QuorateError('INTERNAL', message, { cause: thrown });
+  return new QuorateError('INTERNAL', String(thrown), { cause: thrown });
 }
 
 export function hasColor(stream: OutputStream, env: Readonly<Record<string, string | undefined>>): boolean {
   return stream.isTTY === true && (env['NO_COLOR'] ?? '') === '' && env['TERM'] !== 'dumb';
 }
 
-export function colorize(color: boolean, style: Parameters<typeof styleText>[0], text: string): string {
+export type Style = Parameters<typeof styleText>[0];
+
+export function colorize(color: boolean, style: Style, text: string): string {
   return color ? styleText(style, text, { validateStream: false }) : text;
 }

@@ -1,5 +1,5 @@
+import { shellQuote } from '../../base/printable.ts';
 import type { NodeSettings } from '../../server/config/settings.ts';
-import { shellQuote } from '../../wire/bytes/printable.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 
 /** Returns the shell command that salvages a data directory in place. */

@@ -19,7 +19,7 @@ export interface Io {
 export type OutputStream = Writable & {
   readonly isTTY?: boolean;
   readonly fd?: number;
-  readonly columns?: number;
+  readonly columns?: number | undefined;
 };
 
 /** Writes a chunk and respects backpressure: waits for `drain`, so that output does not pile up in memory. */

@@ -5,7 +5,7 @@ import type { Output } from './output.ts';
 export type NamedValues = Readonly<Record<string, string | number | boolean | null | readonly string[]>>;
 
 export async function printNamedValues(out: Output, facts: NamedValues): Promise<void> {
-  if (out.format === 'json') return await out.write(`${toPrintableJson(facts)}\n`);
+  if (out.format === 'json') return await out.writeText(`${toPrintableJson(facts)}\n`);
   const rows = Object.entries(facts).map(([name, value]) => {
     const text = Array.isArray(value) ? value.join(', ') : String(value ?? '-');
     return { json: null, raw: `${name}=${text}`, cells: [name, text] };

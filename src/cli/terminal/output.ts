@@ -1,6 +1,8 @@
 /** Prints results on standard output: as a table, as JSON, or as plain bytes. */
 
+import { escapeKeepingNewlines } from '../../base/printable.ts';
 import { escapeKeepingStyles, toPrintableJson } from './bytes-to-text.ts';
+import { type Cell, printableTextOf, textOf } from './cell.ts';
 import { colorize } from './format-error.ts';
 import { type OutputStream, writeWithBackpressure } from './io.ts';
 import { stdoutClosed } from './stop-signals.ts';
@@ -13,7 +15,7 @@ export interface OutputRow {
   readonly json: unknown;
   readonly raw: string | Uint8Array;
   /** The cells of a table row, or one sentence. */
-  readonly cells: readonly string[];
+  readonly cells: readonly Cell[];
 }
 
 export interface OutputOptions {
@@ -58,9 +60,15 @@ export class Output {
     return columns > 0 ? columns : Number.POSITIVE_INFINITY;
   }
 
-  async write(text: string | Uint8Array): Promise<void> {
+  /** Writes lines of text, with their control characters escaped. */
+  async writeText(text: string): Promise<void> {
+    await this.writeData(this.color ? escapeKeepingStyles(text) : escapeKeepingNewlines(text));
+  }
+
+  /** Writes data exactly as it is. */
+  async writeData(data: string | Uint8Array): Promise<void> {
     this.#signal?.throwIfAborted();
-    await writeWithBackpressure(this.#stream, text);
+    await writeWithBackpressure(this.#stream, data);
   }
 
   /**
@@ -68,9 +76,9 @@ export class Output {
    * plain line.
    */
   async printOne(row: OutputRow, columns: readonly string[] = []): Promise<void> {
-    if (this.format === 'json') return await this.write(`${toPrintableJson(row.json)}\n`);
+    if (this.format === 'json') return await this.writeText(`${toPrintableJson(row.json)}\n`);
     if (this.format === 'raw') return await this.#writeRaw(row.raw);
-    if (columns.length === 0) return await this.write(`${escapeKeepingStyles(row.cells.join('  '))}\n`);
+    if (columns.length === 0) return await this.writeText(`${row.cells.map(printableTextOf).join('  ')}\n`);
     await this.printMany(columns, [row]);
   }
 
@@ -84,7 +92,7 @@ export class Output {
     width = this.width,
   ): Promise<number> {
     let count = 0;
-    let waiting: (readonly string[])[] = [];
+    let waiting: (readonly Cell[])[] = [];
     let characters = 0;
     let widths: readonly number[] | null = null;
     const flush = async (): Promise<void> => {
@@ -98,17 +106,17 @@ export class Output {
       const header = first ? [this.#formatHeader(formatTableRow(columns, widths, width))] : [];
       waiting = [];
       characters = 0;
-      await this.write([...header, ...lines].map((line) => `${line}\n`).join(''));
+      await this.writeText([...header, ...lines].map((line) => `${line}\n`).join(''));
     };
     for await (const row of results) {
       if (stdoutClosed.aborted) break;
       count += 1;
       if (this.format === 'json') {
-        await this.write(`${toPrintableJson(row.json)}\n`);
+        await this.writeText(`${toPrintableJson(row.json)}\n`);
       } else if (this.format === 'raw') {
         await this.#writeRawLine(row.raw);
       } else {
-        characters += row.cells.reduce((sum, cell) => sum + cell.length, 0);
+        characters += row.cells.reduce((sum, cell) => sum + textOf(cell).length, 0);
         if (waiting.push(row.cells) >= MAX_BUFFERED_ROWS || characters >= MAX_BUFFERED_CHARACTERS) {
           await flush();
         }
@@ -119,12 +127,12 @@ export class Output {
   }
 
   async #writeRaw(raw: string | Uint8Array): Promise<void> {
-    await this.write(raw);
-    if (typeof raw === 'string' || (this.#lines && raw.at(-1) !== 0x0a)) await this.write('\n');
+    await this.writeData(raw);
+    if (typeof raw === 'string' || (this.#lines && raw.at(-1) !== 0x0a)) await this.writeText('\n');
   }
 
   async #writeRawLine(raw: string | Uint8Array): Promise<void> {
-    await this.write(typeof raw === 'string' ? `${raw}\n` : Buffer.concat([raw, Buffer.from('\n')]));
+    await this.writeData(typeof raw === 'string' ? `${raw}\n` : Buffer.concat([raw, Buffer.from('\n')]));
   }
 
   #formatHeader(line: string): string {

@@ -2,6 +2,8 @@
  * Shows progress on standard error: in one line that is rewritten on a terminal, and otherwise in a few
  * lines.
  */
+import { escapeControlCharacters, escapeKeepingNewlines } from '../../base/printable.ts';
+import { unescaped } from './escaping-stream.ts';
 import type { OutputStream } from './io.ts';
 
 const INTERVAL_MS = { terminal: 200, file: 5_000 } as const;
@@ -17,10 +19,11 @@ export class ProgressLine implements Disposable {
   /** Shows no progress during the first `quietMs`. */
   constructor(stream: OutputStream, quietMs = 0) {
     this.#quietUntilMs = performance.now() + quietMs;
-    this.#stream = stream;
+    this.#stream = unescaped(stream);
   }
 
-  progress(line: string): void {
+  progress(text: string): void {
+    const line = escapeControlCharacters(text);
     const { isTTY = false, columns = 0 } = this.#stream;
     const atMs = performance.now();
     if (atMs < this.#quietUntilMs) return;
@@ -35,7 +38,7 @@ export class ProgressLine implements Disposable {
 
   notice(line: string): void {
     this[Symbol.dispose]();
-    this.#stream.write(`${line}\n`);
+    this.#stream.write(`${escapeKeepingNewlines(line)}\n`);
   }
 
   [Symbol.dispose](): void {

@@ -1,8 +1,8 @@
 /** Aligns table columns by the display width of their text, which can differ from the string length. */
-import { stripVTControlCharacters } from 'node:util';
 import stringWidth from 'string-width';
 
-import { escapeKeepingStyles } from './bytes-to-text.ts';
+import { type Cell, printableTextOf } from './cell.ts';
+import { colorize } from './format-error.ts';
 
 const GAP = '  ';
 /** A column is never narrowed to fewer characters than this. */
@@ -14,7 +14,7 @@ const MIN_COLUMN_WIDTH = 12;
 const MAX_PADDED_WIDTH = 100;
 
 export function columnWidths(
-  lines: readonly (readonly string[])[],
+  lines: readonly (readonly Cell[])[],
   width = Number.POSITIVE_INFINITY,
 ): number[] {
   const widths = untruncatedColumnWidths(lines);
@@ -23,15 +23,15 @@ export function columnWidths(
 }
 
 /** Returns the width of a table in which no cell is cut. */
-export function tableWidth(lines: readonly (readonly string[])[]): number {
+export function tableWidth(lines: readonly (readonly Cell[])[]): number {
   return lineWidth(untruncatedColumnWidths(lines));
 }
 
-function untruncatedColumnWidths(lines: readonly (readonly string[])[]): number[] {
+function untruncatedColumnWidths(lines: readonly (readonly Cell[])[]): number[] {
   const widths: number[] = [];
   for (const cells of lines) {
     cells.forEach((cell, column) => {
-      widths[column] = Math.max(widths[column] ?? 0, stringWidth(cell));
+      widths[column] = Math.max(widths[column] ?? 0, stringWidth(printableTextOf(cell)));
     });
   }
   return widths;
@@ -62,18 +62,19 @@ function shrinkToFit(widths: number[], width: number): number[] {
  * finite.
  */
 export function formatTableRow(
-  cells: readonly string[],
+  cells: readonly Cell[],
   widths: readonly number[],
   width = Number.POSITIVE_INFINITY,
 ): string {
   return cells
-    .map(escapeKeepingStyles)
     .map((cell, column) => {
-      const cellWidth = widths[column] ?? stringWidth(cell);
-      const isCut = width !== Number.POSITIVE_INFINITY && stringWidth(cell) > cellWidth;
-      const fitted = isCut ? truncateCell(cell, cellWidth) : cell;
+      const text = printableTextOf(cell);
+      const cellWidth = widths[column] ?? stringWidth(text);
+      const isCut = width !== Number.POSITIVE_INFINITY && stringWidth(text) > cellWidth;
+      const fitted = isCut ? truncateCell(text, cellWidth) : text;
+      const styled = typeof cell === 'string' ? fitted : colorize(true, cell.style, fitted);
       const missing = Math.max(0, cellWidth - stringWidth(fitted));
-      return column === cells.length - 1 ? fitted : fitted + ' '.repeat(missing);
+      return column === cells.length - 1 ? styled : styled + ' '.repeat(missing);
     })
     .join(GAP)
     .trimEnd();
@@ -85,11 +86,11 @@ export function formatTableRow(
  */
 const characters = new Intl.Segmenter();
 
-/** Removes a cell's colors and shortens it to `cellWidth` terminal columns, with an ellipsis at the end. */
+/** Shortens a cell to `cellWidth` terminal columns, with an ellipsis at the end. */
 function truncateCell(cell: string, cellWidth: number): string {
   let kept = '';
   let used = 0;
-  for (const { segment } of characters.segment(stripVTControlCharacters(cell))) {
+  for (const { segment } of characters.segment(cell)) {
     const width = stringWidth(segment);
     if (used + width > cellWidth - 1) break;
     kept += segment;

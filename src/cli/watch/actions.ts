@@ -31,7 +31,9 @@ export async function watch(
   const keys = typeof target === 'string' ? target : { ...target, includeInternal: true };
   let revisions = 0;
   for await (const batch of db.watch(keys, { ...options, signal: interrupt ?? undefined })) {
-    await out.write(out.format === 'table' ? formatBatch(batch) : `${toPrintableJson(toBatchJson(batch))}\n`);
+    await out.writeText(
+      out.format === 'table' ? formatBatch(batch) : `${toPrintableJson(toBatchJson(batch))}\n`,
+    );
     if (batch.type === 'changes') revisions += 1;
     if (revisions >= limit) return;
   }

@@ -1,4 +1,5 @@
 /** Adds the name of a lock, election, semaphore or queue to the errors and traces of its calls. */
+import { printableMessage } from '../../base/printable.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { describeWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import type { RequestSender } from '../requests/request-sender.ts';
@@ -22,7 +23,7 @@ export function namedCall<T>(
 /** Returns `error` with the name and `event` before its message, unless the message already has the name. */
 export function addErrorContext(waitQueue: string, error: QuorateError, event = ''): QuorateError {
   const name = describeWaitQueue(waitQueue);
-  if (error.message.includes(name)) return error;
+  if (error.message.includes(printableMessage(name))) return error;
   const { code, message, outcome, details, cause } = error;
   return new QuorateError(code, `${name}${event}: ${message}`, { outcome, details, cause });
 }

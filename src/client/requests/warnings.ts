@@ -1,4 +1,6 @@
-/** Limits the rate of a client's warnings. */
+/** Makes a client's warnings printable, and limits their rate. */
+import { printableLines, printableMessage } from '../../base/printable.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import { errorCodeOf } from '../../wire/thrown.ts';
 import type { Platform } from './platform.ts';
 
@@ -11,7 +13,8 @@ const WARNINGS_PER_WINDOW = 10;
  */
 export function rateLimitedWarnings(platform: Pick<Platform, 'now' | 'warn'>): (warning: Error) => void {
   const windows = new Map<string | undefined, { readonly endsAt: number; count: number }>();
-  return (warning) => {
+  return (raw) => {
+    const warning = toPrintableWarning(raw);
     const code = errorCodeOf(warning);
     const now = platform.now();
     let current = windows.get(code);
@@ -24,4 +27,13 @@ export function rateLimitedWarnings(platform: Pick<Platform, 'now' | 'warn'>): (
       platform.warn?.(new Error(`${warning.message} (similar warnings are suppressed for up to a minute)`));
     }
   };
+}
+
+/** Node.js prints a warning's `detail` below its message. Its lines are indented, so none passes for a log line. */
+function toPrintableWarning(warning: Error): Error {
+  if (QuorateError.is(warning)) return warning;
+  const { name, message, cause } = warning;
+  const printable = Object.assign(new Error(printableMessage(message), { cause }), warning, { name });
+  if (!('detail' in warning) || typeof warning.detail !== 'string') return printable;
+  return Object.assign(printable, { detail: printableLines(warning.detail).replaceAll(/^(?! )/gmu, '  ') });
 }

@@ -1,5 +1,5 @@
 /** Hints for a start with incomplete settings. In the container image, they are Docker commands. */
-import { shellQuote } from '../../wire/bytes/printable.ts';
+import { shellQuote } from '../../base/printable.ts';
 
 type Env = Readonly<Record<string, string | undefined>>;
 

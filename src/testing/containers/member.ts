@@ -34,8 +34,8 @@ export class ContainerMember implements Member {
 
   get failure(): QuorateError | null {
     if (!this.#shouldRun || this.#node.alive) return this.#failure;
-    const log = this.#node.log.slice(-FAILURE_LOG_LINES).join('\n');
-    return new QuorateError('UNAVAILABLE', `its container exited:\n${log}`);
+    const log = this.#node.log.slice(-FAILURE_LOG_LINES).join(' ');
+    return new QuorateError('UNAVAILABLE', `its container exited: ${log}`);
   }
 
   async leaderId(): Promise<string | null> {

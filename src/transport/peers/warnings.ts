@@ -1,3 +1,4 @@
+import { printableMessage } from '../../base/printable.ts';
 import { type Endpoint, formatEndpoint } from '../../wire/names/endpoints.ts';
 import type { LinkWarning } from './peer-links-types.ts';
 
@@ -8,25 +9,14 @@ export const REPEAT_MS = 30_000;
  */
 const MAX_CACHE_ENTRIES = 256;
 
-/**
- * The maximum length of a warning. It equals the limit for a rejection's message
- * (wire/messages/shared-shapes.ts).
- */
-const MAX_LENGTH = 4_096;
-/** Characters that move the cursor, color the screen or change the direction of the text. */
-const CONTROL_CHARACTERS = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
-
-/**
- * Replaces control characters in a warning. A warning may quote untrusted text from a peer, and is shown in
- * terminals.
- */
+/** A warning may quote untrusted text from a peer, and is shown in terminals. */
 export function sanitizeWarning(warning: LinkWarning): LinkWarning {
   const { peer, message } = warning;
-  return { ...warning, peer: peer === null ? null : sanitizeText(peer), message: sanitizeText(message) };
-}
-
-function sanitizeText(text: string): string {
-  return text.slice(0, MAX_LENGTH).replace(CONTROL_CHARACTERS, '\uFFFD');
+  return {
+    ...warning,
+    peer: peer === null ? null : printableMessage(peer),
+    message: printableMessage(message),
+  };
 }
 
 /**

@@ -2,7 +2,7 @@
  * Recognizes files that were given to the wrong command, most of them from another store. A command asks only
  * after its own parser has rejected the file, so a wrong guess never rejects a valid one.
  */
-import { shellQuote } from '../bytes/printable.ts';
+import { shellQuote } from '../../base/printable.ts';
 import { encodingOf } from '../bytes/text-file.ts';
 import { invalidArgumentError, QuorateError } from '../errors.ts';
 

@@ -141,7 +141,7 @@ class SeedRunner {
       onProgress: (line) => this.#progress.printNotice(`  ${line}`),
     });
     if (this.#out.format === 'json') return await this.#printJsonLine(toViolationJson(report));
-    await this.#out.write(formatViolation(report));
+    await this.#out.writeText(formatViolation(report));
   }
 
   async #printSummary(cpuMs: number, profile: CpuProfile | null): Promise<void> {
@@ -155,11 +155,11 @@ class SeedRunner {
       cpuShares: profile === null ? null : await profile.stop(),
     };
     if (this.#out.format === 'json') return await this.#printJsonLine(toSummaryJson(summary));
-    await this.#out.write(formatSummary(summary));
+    await this.#out.writeText(formatSummary(summary));
   }
 
   async #printJsonLine(json: unknown): Promise<void> {
-    await this.#out.write(`${JSON.stringify(json)}\n`);
+    await this.#out.writeText(`${JSON.stringify(json)}\n`);
   }
 }
 

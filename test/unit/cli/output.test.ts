@@ -140,7 +140,7 @@ describe('a failure', () => {
       details: { hint: 'type \u202ethis' },
     });
     expect(formatError(error, false)).toBe(
-      'error[UNAVAILABLE]: it says \\x1b]0;x\\x07\nand more\nhint: type \\u{202e}this\n',
+      'error[UNAVAILABLE]: it says \\x1b]0;x\\x07\\nand more\nhint: type \\u{202e}this\n',
     );
   });
 

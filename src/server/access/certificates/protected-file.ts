@@ -5,6 +5,7 @@
 import { constants } from 'node:fs';
 
 import { open } from '../../../base/open-file.ts';
+import { shellQuote } from '../../../base/printable.ts';
 import { decodePemFile } from '../../../wire/bytes/text-file.ts';
 import { errorWithHint, QuorateError, wrapError } from '../../../wire/errors.ts';
 
@@ -36,7 +37,7 @@ export async function readProtectedFile(file: string, what: string, hint?: strin
     const permissions = process.platform === 'win32' ? 0 : found.mode & 0o777;
     if ((permissions & OTHERS_WRITE) !== 0) {
       const message = `${file} is world-writable (mode ${permissions.toString(8)})`;
-      throw errorWithHint('CONFIG_INVALID', message, `chmod o-w ${file}`);
+      throw errorWithHint('CONFIG_INVALID', message, `chmod o-w ${shellQuote(file)}`);
     }
     return {
       text: decodePemFile(await opened.readFile()),

@@ -2,7 +2,9 @@
  * Calculates the next membership for a node that asks to join, or that reports another address, zone or
  * feature level. Pure functions.
  */
+
 import type { Millis } from '../../../base/clock.ts';
+import { shellQuote } from '../../../base/printable.ts';
 import type { MemberRecord, Membership } from '../../../raft/contract/membership.ts';
 import type { MemberId } from '../../../raft/contract/types.ts';
 import { membersOf } from '../../../raft/members/quorum.ts';
@@ -54,7 +56,7 @@ export function withoutInvitation(
 }
 
 export function notAMemberMessage(name: string): string {
-  return `${name} is not a member; to add it, run quorate member add ${name}`;
+  return `${name} is not a member; to add it, run quorate member add ${shellQuote(name)}`;
 }
 
 /**

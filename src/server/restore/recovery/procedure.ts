@@ -15,6 +15,7 @@
 import { ChangeTracker } from '../../../admin/failures.ts';
 import type { SurvivorReport } from '../../../admin/survivor-report.ts';
 import type { Millis } from '../../../base/clock.ts';
+import { shellQuote } from '../../../base/printable.ts';
 import { errorWithHint, invalidArgumentError, QuorateError } from '../../../wire/errors.ts';
 import type { RecoveryOrigin } from '../../../wire/messages/peer-protocol.ts';
 import { firstRevision } from '../backups/restored-directories.ts';
@@ -413,7 +414,7 @@ function noDataError({ recoveryOrigin, clusterId, missing }: RecoveryAssessment)
   const dir = recoveryOrigin === null ? 'DIR' : 'DIR/lost';
   return rejection(
     message,
-    `start a node with intact data; otherwise run quorate snapshot save --data ${dir} on each stopped node, then quorate snapshot restore with the newest snapshot or a backup`,
+    `start a node with intact data; otherwise run quorate snapshot save --data ${shellQuote(dir)} on each stopped node, then quorate snapshot restore with the newest snapshot or a backup`,
   );
 }
 
@@ -431,7 +432,7 @@ function lossError({ survivors }: RecoveryAssessment): QuorateError {
 function lostSurvivorError(clusterId: string, name: string): QuorateError {
   return rejection(
     `the recovered cluster ${clusterId} is already serving, and is waiting for ${name}: writes may not be replicated`,
-    `run quorate member remove ${name}. If a placement policy is configured, first update it to not require ${name}`,
+    `run quorate member remove ${shellQuote(name)}. If a placement policy is configured, first update it to not require ${name}`,
   );
 }
 

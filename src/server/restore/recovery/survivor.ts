@@ -18,6 +18,7 @@ import type {
   SurvivorState,
 } from '../../../admin/survivor-report.ts';
 import type { Millis } from '../../../base/clock.ts';
+import { shellQuote } from '../../../base/printable.ts';
 import type { Membership, MembershipAt } from '../../../raft/contract/membership.ts';
 import type { LogIndex, LogPosition } from '../../../raft/contract/types.ts';
 import type { Raft } from '../../../raft/raft.ts';
@@ -27,7 +28,6 @@ import {
   type RetainedDirectory,
   type SurvivorRecord,
 } from '../../../storage/index.ts';
-import { shellQuote } from '../../../wire/bytes/printable.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { Genesis } from '../../../wire/messages/peer-protocol.ts';
 import { asMemberId, memberId, nodeNameOf } from '../../../wire/names/member-id.ts';

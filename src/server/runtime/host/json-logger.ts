@@ -2,6 +2,7 @@
 import type { Writable } from 'node:stream';
 import { type DestinationStream, type Logger, pino, stdTimeFunctions } from 'pino';
 
+import { escapeJson } from '../../../base/printable.ts';
 import type { NodeSettings } from '../../config/settings.ts';
 
 /**
@@ -25,7 +26,7 @@ export function createLogger({ id, logLevel }: LogSettings, stream: Writable, is
     base: { node: id },
     timestamp: stdTimeFunctions.isoTime,
     formatters: { level: (label: string) => ({ level: label }) },
-    ...(isJournal && { hooks: { streamWrite: withPriority } }),
+    hooks: { streamWrite: (line: string) => escapeJson(isJournal ? withPriority(line) : line) },
   };
   const report = (dropped: number): void =>
     log.error({ dropped }, `dropped ${dropped} log lines because the log consumer was too slow`);
