@@ -9,6 +9,7 @@ import { type AddCommands, runProgram } from './run-program.ts';
 import { guardAgainstClosedTerminal } from './terminal/closed-terminal.ts';
 import { EXIT } from './terminal/exit-codes.ts';
 import { formatError } from './terminal/format-error.ts';
+import { ignoreHangupWithoutTerminal } from './terminal/hangup.ts';
 import { type Io, waitForFlush } from './terminal/io.ts';
 import { watchNpmParent } from './terminal/npm-parent.ts';
 import { markStdoutClosed, stdoutClosed } from './terminal/stop-signals.ts';
@@ -72,6 +73,7 @@ export async function runAsProcess(run: (argv: readonly string[], io: Io) => Pro
   process.stderr.on('error', () => {});
 
   guardAgainstClosedTerminal();
+  ignoreHangupWithoutTerminal();
   watchNpmParent();
   const code = await run(process.argv.slice(2), process);
   // If the command was interrupted because the reader closed standard output (`quorate scan | head`), exit

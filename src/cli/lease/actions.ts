@@ -11,6 +11,7 @@ import { type CommandContext, notInShellError } from '../command/context.ts';
 import { bytesToPrintableText, toPrintableText } from '../terminal/bytes-to-text.ts';
 import { filterByPrincipal, removeInBatches } from '../terminal/filter-and-remove.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
+import { throwIfHungUp } from '../terminal/stop-signals.ts';
 
 /**
  * Delay before retrying a failed renewal. It is short because the failed call has usually already waited for
@@ -71,6 +72,7 @@ export async function keepAlive(
     }
   } catch (error) {
     if (!interrupt.aborted) throw error;
+    throwIfHungUp();
   }
 }
 

@@ -80,7 +80,7 @@ quorate signals and waits for the following processes:
   Windows      only the command
 If standard input is a terminal, the command can use the terminal, and on Linux quorate recognizes child processes by
 the variable QUORATE_PROCESS_GROUP. With any other input, the command runs in a new Unix session. quorate does not
-wait for processes that create their own session, such as daemons.
+wait for processes that create their own session, such as daemons. Without a terminal, as with nohup, it ignores SIGHUP.
 `;
 
 const LOCK_EXAMPLES = `${PLATFORM_HELP}

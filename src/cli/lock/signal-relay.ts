@@ -2,6 +2,7 @@
  * Handles signals for `quorate lock` and `quorate elect`. While the process waits for the lock, a stop signal
  * cancels the wait. Once the child command runs, signals are relayed to the child.
  */
+import { STOP_SIGNALS as COMMON_STOP_SIGNALS } from '../terminal/hangup.ts';
 import type { ChildCommand } from './child-command.ts';
 
 /**
@@ -9,7 +10,7 @@ import type { ChildCommand } from './child-command.ts';
  * process does not relay them, because the child would get them twice.
  */
 const KEYBOARD_SIGNALS: ReadonlySet<NodeJS.Signals> = new Set(['SIGINT', 'SIGQUIT']);
-const STOP_SIGNALS: ReadonlySet<NodeJS.Signals> = new Set(['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT']);
+const STOP_SIGNALS: ReadonlySet<NodeJS.Signals> = new Set([...COMMON_STOP_SIGNALS, 'SIGQUIT']);
 /**
  * Signals that are only relayed to the child command. Without a handler, SIGUSR1 would start the Node.js
  * debugger, and SIGUSR2 would terminate this process.

@@ -14,6 +14,7 @@ import { messageOf } from '../../wire/thrown.ts';
 import { unescaped } from '../terminal/escaping-stream.ts';
 import { EXIT, type ExitCode, exitCodeOf } from '../terminal/exit-codes.ts';
 import { logError, toQuorateError } from '../terminal/format-error.ts';
+import { ignoreHangupWithoutTerminal } from '../terminal/hangup.ts';
 import { type Io, waitForFlush } from '../terminal/io.ts';
 import { isJournal } from '../terminal/journal.ts';
 
@@ -35,6 +36,9 @@ export async function runWithLog(
   const log = createLogger(settings, stream, isJournal(stderr, io.env));
   const logsFatalErrors = stderr.isTTY !== true && settings.logLevel !== 'silent';
   ignoreUserSignals(log);
+  ignoreHangupWithoutTerminal(() =>
+    log.info({ signal: 'SIGHUP' }, 'SIGHUP ignored: this process was started without a terminal'),
+  );
   process.removeAllListeners('warning');
   process.on('warning', ({ name, message }) => log.warn({ warning: name }, message));
   if (logsFatalErrors) {

@@ -1,6 +1,5 @@
 /** Runs one node in the foreground, from reading its settings to an orderly stop. */
 import path from 'node:path';
-import { isatty } from 'node:tty';
 import type { Logger } from 'pino';
 
 import { systemClock } from '../../base/system-clock.ts';
@@ -62,7 +61,7 @@ async function runNode(
   ignoreStdoutErrors(io, log);
   // Install the signal handlers before the node starts, so that a signal during startup also stops it
   // gracefully.
-  using stopping = new StopSignals({ stopsOnSighup: createSighupFilter(log) });
+  using stopping = new StopSignals();
   const retryForMs = io.stderr.isTTY === true ? 0 : RETRY_FOR_MS;
   const node = await startNodeWithRetries(settings, log, { ...options, stopping, retryForMs });
   if (node === null) return;
@@ -122,24 +121,6 @@ async function startNodeWithRetries(
     log.info({ signal }, 'stopped');
     return null;
   }
-}
-
-/**
- * Returns a function that reports whether SIGHUP should stop the node. It should only if the node was started
- * on a terminal. Without a terminal, SIGHUP usually means something else, such as log rotation.
- *
- * This rule also makes `nohup` work. Node.js discards the "ignore SIGHUP" setting that it inherits from
- * `nohup`, but `nohup` also redirects the standard streams away from the terminal.
- */
-function createSighupFilter(log: Logger): () => boolean {
-  // Check now, because `isatty` returns false once the terminal has been closed.
-  const hasTerminal = [0, 1, 2].some((descriptor) => isatty(descriptor));
-  return () => {
-    if (!hasTerminal) {
-      log.info({ signal: 'SIGHUP' }, 'SIGHUP ignored: this node was started without a terminal');
-    }
-    return hasTerminal;
-  };
 }
 
 /**

@@ -5,7 +5,7 @@ import { escapeKeepingStyles, toPrintableJson } from './bytes-to-text.ts';
 import { type Cell, printableTextOf, textOf } from './cell.ts';
 import { colorize } from './format-error.ts';
 import { type OutputStream, writeWithBackpressure } from './io.ts';
-import { stdoutClosed } from './stop-signals.ts';
+import { stdoutClosed, throwIfStdoutClosed } from './stop-signals.ts';
 
 export const OUTPUT_FORMATS = ['table', 'json', 'raw'] as const;
 export type OutputFormat = (typeof OUTPUT_FORMATS)[number];
@@ -69,6 +69,16 @@ export class Output {
   async writeData(data: string | Uint8Array): Promise<void> {
     this.#signal?.throwIfAborted();
     await writeWithBackpressure(this.#stream, data);
+  }
+
+  /** Writes a document that is useless unless it is complete. Rejects with IO_FAILED if the reader exits. */
+  async writeAll(pieces: AsyncIterable<string>): Promise<void> {
+    try {
+      for await (const piece of pieces) await this.write(piece);
+    } finally {
+      // The closed output also cancels the source of `pieces`, whose error would hide the cause.
+      throwIfStdoutClosed();
+    }
   }
 
   /**

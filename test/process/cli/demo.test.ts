@@ -101,9 +101,12 @@ describe('demo --no-shell', () => {
     await rm(ready.data, { recursive: true, force: true });
   });
 
-  test('leaves nothing behind when its terminal closes', { tags: ['long'] }, async () => {
+  test('leaves nothing behind when its terminal closes', { tags: ['long', 'linux'] }, async () => {
     const port = await freeDemoPort(1);
-    await using demo = new RunningCommand(['demo', '--nodes', '1', '--no-shell', '--port', String(port)]);
+    // The master side of a new pseudoterminal, as standard input, gives the demo a terminal.
+    const withTerminal = ['sh', '-c', 'exec "$@" </dev/ptmx', 'sh'];
+    const args = ['demo', '--nodes', '1', '--no-shell', '--port', String(port)];
+    await using demo = new RunningCommand(args, {}, MAIN, withTerminal);
     const ready = await readyLine(demo);
     // The paused node delays the stop until the second signal has been sent.
     for (const { pid } of ready.nodes) process.kill(pid, 'SIGSTOP');

@@ -55,7 +55,7 @@ test('--help shows how to pass options through npm', async () => {
 });
 
 function stoppedAndBroken(): Promise<never> {
-  process.emit('SIGHUP');
+  process.emit('SIGTERM');
   return Promise.reject(new Error('two leaders'));
 }
 
