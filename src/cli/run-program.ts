@@ -25,6 +25,7 @@ import {
 import { reportInterruptedChange } from './terminal/interrupted-change.ts';
 import type { Io } from './terminal/io.ts';
 import { isJournal } from './terminal/journal.ts';
+import { protectOutput } from './terminal/private-output.ts';
 import { StopSignals, stdoutClosed } from './terminal/stop-signals.ts';
 
 export interface ProgramContext {
@@ -88,6 +89,7 @@ export function createProgram(
     // version.
     .enablePositionalOptions()
     .helpCommand('help [COMMAND]', 'Show help for a command (full help with --all)')
+    .hook('preAction', (_program, command) => protectOutput(command, io))
     .hook('preAction', (_program, command) => resolveConnection(command, io))
     .addHelpText('after', PROGRAM_HELP);
   const runWithSession: RunWithClient = async (command, use) => {
@@ -98,7 +100,7 @@ export function createProgram(
 }
 
 /**
- * Runs a task with a signal that aborts on SIGTERM, SIGINT or SIGHUP, or when its output is no longer read.
+ * Runs a task with a signal that aborts on a signal to stop, or when its output is no longer read.
  */
 export async function runInterruptible(task: (interrupt: AbortSignal) => Promise<void>): Promise<void> {
   using stopping = new StopSignals();
