@@ -19,7 +19,7 @@ import type { ImportProgress } from './contract/state-row.ts';
 import { STATE_LIMITS, type StateLimits } from './cost/limits.ts';
 import { WorkCounters } from './cost/meter.ts';
 import { type Resumable, runToCompletion } from './entry/partially-applied-entry.ts';
-import type { EventLog } from './event-log/event-log-table.ts';
+import type { EventLog, EventLogRecord } from './event-log/event-log-table.ts';
 import type { RejectedFencedWrite } from './fences/fence-table.ts';
 import type { HistoryInfo } from './history/compaction.ts';
 import type { RevisionPeriod } from './history/revision-times.ts';
@@ -552,6 +552,11 @@ export class StateMachine {
   /** Replaces the access rules of a salvaged or restored state. Never call it in a running node. */
   replaceAccess(access: AccessState): void {
     this.#state.tables.access.replace(access);
+  }
+
+  /** Stores a record in the event log of a state that is being restored. Never call it in a running node. */
+  writeEventLog(record: Omit<EventLogRecord, 'type'>): void {
+    this.#state.tables.eventLog.write(record);
   }
 
   /**

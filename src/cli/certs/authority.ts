@@ -24,14 +24,6 @@ export interface CertificateAuthority extends CertificateWithKey {
   readonly expiresAt: number;
 }
 
-/**
- * Returns the CA in the directory, and creates one if there is none. Rejects with INVALID_ARGUMENT if the
- * existing one cannot be used.
- */
-export async function loadOrCreateAuthority(dir: string, now: number): Promise<CertificateAuthority> {
-  return (await readAuthority(dir, now)) ?? (await createAuthority(dir, now));
-}
-
 /** Returns the CA in the directory. Rejects with INVALID_ARGUMENT if there is none, or it cannot be used. */
 export async function loadAuthority(dir: string, now: number): Promise<CertificateAuthority> {
   const authority = await readAuthority(dir, now);
@@ -40,7 +32,8 @@ export async function loadAuthority(dir: string, now: number): Promise<Certifica
   throw unusableCaError(`no CA found in ${dir}`, { hint });
 }
 
-async function readAuthority(dir: string, now: number): Promise<CertificateAuthority | null> {
+/** Like `loadAuthority`, but returns null if there is no CA. */
+export async function readAuthority(dir: string, now: number): Promise<CertificateAuthority | null> {
   const caFile = path.join(dir, TLS_FILES.ca);
   const keyFile = path.join(dir, CA_KEY_FILE);
   const [ca, keyText] = await Promise.all([readTextIfExists(caFile), readTextIfExists(keyFile)]);
@@ -78,14 +71,17 @@ function parseAuthority(
   key: string,
 ): { readonly key: KeyObject; readonly certificates: readonly X509Certificate[] } {
   try {
-    const certificates = (ca.match(PEM) ?? []).map((each) => new X509Certificate(each));
-    return { key: createPrivateKey(key), certificates };
+    return { key: createPrivateKey(key), certificates: parseCertificates(ca) };
   } catch (cause) {
     throw unusableCaError(`failed to read the CA in ${dir}`, {}, cause);
   }
 }
 
-async function createAuthority(dir: string, now: number): Promise<CertificateAuthority> {
+export function parseCertificates(pem: string): readonly X509Certificate[] {
+  return (pem.match(PEM) ?? []).map((each) => new X509Certificate(each));
+}
+
+export async function createAuthority(dir: string, now: number): Promise<CertificateAuthority> {
   const made = issueCertificate(
     { name: 'Quorate CA', use: 'authority', hosts: [], expiresAt: now + CA_LIFETIME_MS },
     now,

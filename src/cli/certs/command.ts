@@ -3,7 +3,7 @@ import { type Command, Option } from 'commander';
 
 import { UNITS } from '../../base/units.ts';
 import { addOutputFlag, type ClientFlags, createOutput } from '../command/client-flags.ts';
-import { applyEnvVariables, parseDirectoryPath, quantityParser } from '../command/flags.ts';
+import { applyEnvVariables, overwriteFlag, parseDirectoryPath, quantityParser } from '../command/flags.ts';
 import { allowEmpty } from '../command/omitted-values.ts';
 import type { Io } from '../terminal/io.ts';
 import type { CertsFlags } from './owners.ts';
@@ -73,6 +73,9 @@ export function addCertsCommand(parent: Command, io: Io): void {
         '--serials <NAME,…>',
         'print the serial numbers of all certificates issued for these names, for quorate access revoke',
       ).conflicts(['peers', 'cluster', 'clients', 'names', 'renew', 'renewAll']),
+    )
+    .addOption(
+      overwriteFlag('keys and certificates of another CA, and scripts that this command has not generated'),
     )
     .addHelpText('after', HELP);
   addOutputFlag(certs).action(async () => {

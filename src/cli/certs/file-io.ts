@@ -1,9 +1,10 @@
 /** Reads and writes the files of `quorate certs`. */
-import { chmod, readdir, readFile, rename, writeFile } from 'node:fs/promises';
+import { readdir, readFile } from 'node:fs/promises';
 
 import { decodePemFile } from '../../wire/bytes/text-file.ts';
 import { errorWithHint } from '../../wire/errors.ts';
 import { messageOf } from '../../wire/thrown.ts';
+import { replaceFile } from '../terminal/replace-file.ts';
 
 /** Returns the text of a file; null if the file does not exist. */
 export async function readTextIfExists(file: string): Promise<string | null> {
@@ -21,24 +22,15 @@ export async function listDirectories(output: string): Promise<readonly string[]
 }
 
 /**
- * Replaces a file atomically, by a rename, because a node may be reading it. Only the owner may read the new
- * file.
+ * Replaces a file atomically, because a node may be reading it. foreign-files.ts checks all files before the
+ * first one is written.
  */
 export async function writeAtomically(
   file: string,
   text: string,
   mode: 0o600 | 0o700 = 0o600,
 ): Promise<void> {
-  const tempPath = `${file}.new`;
-  try {
-    await writeFile(tempPath, text, { mode });
-    // Set the mode explicitly. `writeFile` applies `mode` only when it creates the file, and the temporary
-    // file may be left over from an earlier run.
-    await chmod(tempPath, mode);
-    await rename(tempPath, file);
-  } catch (cause) {
-    throwWriteError(cause);
-  }
+  await replaceFile({ name: file, ifExists: 'overwrite' }, text, mode);
 }
 
 export function throwWriteError(cause: unknown): never {

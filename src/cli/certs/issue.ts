@@ -7,13 +7,14 @@ import path from 'node:path';
 
 import { TLS_FILES } from '../../wire/defaults.ts';
 import type { Output } from '../terminal/output.ts';
-import { loadAuthority, loadOrCreateAuthority, toPem } from './authority.ts';
+import { createAuthority, loadAuthority, readAuthority, toPem } from './authority.ts';
 import { issueCertificate } from './certificate.ts';
 import { throwWriteError, writeAtomically } from './file-io.ts';
+import { rejectForeignCertificate, rejectForeignText } from './foreign-files.ts';
 import { planNodes } from './node-settings.ts';
 import { type CertsFlags, resolveCertificateOwners } from './owners.ts';
 import { recordIssuedCertificates } from './serials.ts';
-import { writeServiceFiles } from './service-files.ts';
+import { planServiceFiles } from './service-files.ts';
 
 const DAY_MS = 24 * 60 * 60 * 1_000;
 
@@ -30,7 +31,15 @@ export async function issueCertificates(out: Output, flags: CertsFlags): Promise
   const now = Date.now();
   // Only `--peers` creates a CA. Otherwise a misspelled directory would yield certificates that no node
   // trusts.
-  const authority = await (flags.peers === undefined ? loadAuthority : loadOrCreateAuthority)(output, now);
+  const existing = await (flags.peers === undefined ? loadAuthority : readAuthority)(output, now);
+  const serviceFiles = await planServiceFiles(output, nodes, owners);
+  if (flags.overwrite !== true) {
+    for (const { name } of owners) await rejectForeignCertificate(path.join(output, name), existing);
+    for (const { file, text, isGenerated } of serviceFiles) {
+      if (isGenerated) await rejectForeignText(file, text);
+    }
+  }
+  const authority = existing ?? (await createAuthority(output, now));
   // A certificate must not outlive the CA that signed it.
   const expiresAt = Math.min(now + flags.days * DAY_MS, authority.expiresAt);
   const issued = owners.map((owner) => ({
@@ -48,7 +57,9 @@ export async function issueCertificates(out: Output, flags: CertsFlags): Promise
     await writeAtomically(path.join(dir, TLS_FILES.key), toPem(key));
     await writeAtomically(path.join(dir, TLS_FILES.cert), certificate.toString());
   }
-  if (nodes.length > 0) await writeServiceFiles(output, nodes);
+  for (const { file, text } of serviceFiles) {
+    await writeAtomically(file, text, file.endsWith('.sh') ? 0o700 : 0o600);
+  }
   const validUntil = new Date(expiresAt).toISOString().slice(0, 10);
   await out.printMany(
     ['DIRECTORY', 'FOR', 'VALID UNTIL'],

@@ -30,6 +30,7 @@ export interface CertsFlags {
   /** The nodes and clients whose serial numbers are printed, separated by commas. */
   readonly serials?: string;
   readonly days: number;
+  readonly overwrite?: boolean;
 }
 
 /** Returns the owners that the flags name, and `root` if it has no certificate yet. Changes no file. */

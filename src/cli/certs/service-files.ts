@@ -1,13 +1,13 @@
 /**
- * Writes what the hosts need besides certificates: settings, and the units and scripts of cluster/systemd.
+ * Lists what the hosts need besides certificates: settings, and the units and scripts of cluster/systemd.
  */
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 
 import { CODE_DIRECTORY } from '../../server/runtime/host/package-files.ts';
-import { writeAtomically } from './file-io.ts';
 import { type PlannedNode, SETTINGS_FILE } from './node-settings.ts';
+import type { CertificateOwner } from './owners.ts';
 
 const NODE_UNITS = ['quorate.service'];
 /** The clients that run as services. */
@@ -16,32 +16,48 @@ const JOB_UNITS = {
   drill: ['quorate-drill.service', 'quorate-drill.timer'],
 };
 
-export async function writeServiceFiles(output: string, nodes: readonly PlannedNode[]): Promise<void> {
+export interface ServiceFile {
+  readonly file: string;
+  readonly text: string;
+  /** Whether every run writes the file anew. The other files are missing, or contain the operator's edits. */
+  readonly isGenerated: boolean;
+}
+
+/** Returns the files to write once the directories of `owners` exist. Changes no file. */
+export async function planServiceFiles(
+  output: string,
+  nodes: readonly PlannedNode[],
+  owners: readonly CertificateOwner[],
+): Promise<readonly ServiceFile[]> {
+  if (nodes.length === 0) return [];
+  const files: ServiceFile[] = [];
   for (const { id, content } of nodes) {
     const dir = path.join(output, id);
     if (content !== null) {
-      await writeAtomically(path.join(dir, SETTINGS_FILE), `${JSON.stringify(content, null, 2)}\n`);
+      const text = `${JSON.stringify(content, null, 2)}\n`;
+      files.push({ file: path.join(dir, SETTINGS_FILE), text, isGenerated: false });
     }
-    await writeService(dir, NODE_UNITS);
+    files.push(...(await planService(dir, NODE_UNITS)));
   }
   const endpoints = nodes.map(({ endpoint }) => endpoint).join();
   const environment = `# quorate certs rewrites this file. Other settings belong in the unit.\nQUORATE_ENDPOINTS=${endpoints}\n`;
   for (const [client, units] of Object.entries(JOB_UNITS)) {
     const dir = path.join(output, client);
-    if (!existsSync(dir) || nodes.some(({ id }) => id === client)) continue;
-    await writeAtomically(path.join(dir, 'environment'), environment);
-    await writeService(dir, units);
+    const hasDirectory = existsSync(dir) || owners.some(({ name }) => name === client);
+    if (!hasDirectory || nodes.some(({ id }) => id === client)) continue;
+    files.push({ file: path.join(dir, 'environment'), text: environment, isGenerated: true });
+    files.push(...(await planService(dir, units)));
   }
-  await copyFromPackage('restore.sh', output);
+  return [...files, await copyFromPackage('restore.sh', output)];
 }
 
 /** Keeps existing units, because the operator may have edited them. */
-async function writeService(dir: string, units: readonly string[]): Promise<void> {
-  for (const unit of units) if (!existsSync(path.join(dir, unit))) await copyFromPackage(unit, dir);
-  await copyFromPackage('install.sh', dir);
+async function planService(dir: string, units: readonly string[]): Promise<readonly ServiceFile[]> {
+  const missing = units.filter((unit) => !existsSync(path.join(dir, unit)));
+  return await Promise.all([...missing, 'install.sh'].map((name) => copyFromPackage(name, dir)));
 }
 
-async function copyFromPackage(file: string, dir: string): Promise<void> {
-  const text = await readFile(new URL(`../cluster/systemd/${file}`, CODE_DIRECTORY), 'utf8');
-  await writeAtomically(path.join(dir, file), text, file.endsWith('.sh') ? 0o700 : 0o600);
+async function copyFromPackage(name: string, dir: string): Promise<ServiceFile> {
+  const text = await readFile(new URL(`../cluster/systemd/${name}`, CODE_DIRECTORY), 'utf8');
+  return { file: path.join(dir, name), text, isGenerated: name.endsWith('.sh') };
 }

@@ -73,6 +73,19 @@ export function parseFilePath(text: string): string {
 }
 
 /**
+ * Parses the path of an output file. The names of standard output become `-`, because replacing the file
+ * behind them would detach it from the shell's redirection.
+ */
+export function parseOutputPath(text: string): string {
+  return ['/dev/stdout', '/dev/fd/1', '/proc/self/fd/1'].includes(text) ? '-' : parseFilePath(text);
+}
+
+/** Returns the flag that turns off the protection of existing files (terminal/replace-file.ts). */
+export function overwriteFlag(what = 'FILE, whatever it contains'): Option {
+  return new Option('--overwrite', `replace ${what}`);
+}
+
+/**
  * Parses the path of a directory. Rejects `-`, which stands for standard input or output wherever a file is
  * named.
  */

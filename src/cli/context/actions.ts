@@ -12,10 +12,11 @@ import {
   stripUrlCredentials,
 } from '../../wire/names/endpoints.ts';
 import { type Contexts, findContext, type NamedContext, readContexts } from '../command/contexts-file.ts';
-import { fileError, replaceFile } from '../terminal/files.ts';
+import { fileError } from '../terminal/files.ts';
 import type { Io } from '../terminal/io.ts';
 import type { Output } from '../terminal/output.ts';
 import { promptForLine } from '../terminal/prompt.ts';
+import { replaceFile } from '../terminal/replace-file.ts';
 import { readSecretLine } from '../terminal/text-input.ts';
 
 export interface ContextChanges extends Partial<NamedContext> {
@@ -121,7 +122,7 @@ async function writeContexts({ env }: Io, { current, contexts }: Contexts): Prom
     throw fileError('IO_FAILED', `failed to write ${file}`, cause);
   });
   await replaceFile(
-    file,
+    { name: file, ifExists: 'overwrite' },
     `${JSON.stringify({ current, contexts: Object.fromEntries(contexts) }, null, 2)}\n`,
   );
 }

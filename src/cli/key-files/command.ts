@@ -3,7 +3,14 @@ import { type Command, Option } from 'commander';
 
 import { addDefaultCommand } from '../command/command-words.ts';
 import type { RunWithClient } from '../command/context.ts';
-import { integerParser, parseDirectoryPath, parseFilePath, utf8Parser } from '../command/flags.ts';
+import {
+  integerParser,
+  overwriteFlag,
+  parseDirectoryPath,
+  parseFilePath,
+  parseOutputPath,
+  utf8Parser,
+} from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 import type { ExportFlags } from './export-keys.ts';
 import type { ImportFlags } from './import-keys.ts';
@@ -15,9 +22,10 @@ export function addExportKeysCommand(parent: Command, run: RunWithClient): Comma
     .description(
       "Export keys, values and remaining TTLs at a single revision as JSON Lines. Leased keys use the lease's " +
         'remaining TTL. Lock and queue keys are excluded; use quorate snapshot save for a full backup. FILE is ' +
-        'replaced only when the export is complete.',
+        'replaced only when the export is complete. An existing FILE must be empty or an earlier export, and an ' +
+        'export without keys does not replace one that has keys.',
     )
-    .argument('[FILE]', 'output file, or - for standard output', parseFilePath, '-')
+    .argument('[FILE]', 'output file, or - for standard output', parseOutputPath, '-')
     .option('--prefix <PREFIX>', 'export only keys with this prefix', utf8Parser('prefix'))
     .option('--revision <N>', 'export keys as of this revision', integerParser(1))
     .addOption(
@@ -25,6 +33,7 @@ export function addExportKeysCommand(parent: Command, run: RunWithClient): Comma
         .argParser(parseDirectoryPath)
         .conflicts('revision'),
     )
+    .addOption(overwriteFlag())
     .addHelpText('after', LOST_HELP)
     .addHelpText('after', EXPORT_EXAMPLES)
     .action(async (file: string, flags: ExportFlags, command: Command) => {
@@ -59,7 +68,7 @@ export function addImportKeysCommand(parent: Command, io: Io, run: RunWithClient
 
 const LOST_HELP = `
 With --lost, FILE lists the lost puts, deletes and jobs in order, one revision per line, next to each key's current
-value. --prefix selects whole revisions by key or queue name. FILE must not exist, and the
+value. --prefix selects whole revisions by key or queue name. An earlier export is not replaced, and the
 node does not need to be stopped.
 quorate import rejects this file, because only the application knows which writes are still valid:
 see docs/operate/disaster-recovery.md#review-lost-writes.`;

@@ -5,13 +5,14 @@ import type { Db, Entry } from '../../client/index.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
 import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import type { CommandContext } from '../command/context.ts';
-import { replaceFile } from '../terminal/files.ts';
-import { FOOTER_LINE, formatHeaderLine, formatKeyLine } from './key-lines.ts';
+import { replaceFile } from '../terminal/replace-file.ts';
+import { classifyExport, FOOTER_LINE, formatHeaderLine, formatKeyLine } from './key-lines.ts';
 
 export interface ExportFlags {
   readonly prefix?: string;
   readonly revision?: number;
   readonly lost?: string;
+  readonly overwrite?: boolean;
 }
 
 /** Lines are written in pieces of about this many characters, which saves a system call for each key. */
@@ -26,10 +27,12 @@ export async function exportKeys(
     const hint = `to export keys with this prefix, use --prefix ${shellQuote(file)}`;
     throw invalidArgumentError(`${file} is not a valid file name`, hint);
   }
-  const revision = flags.revision ?? (await db.txn({ do: [] })).revision;
+  let revision = 0;
+  let isComplete = false;
   const counts = { exported: 0, expired: 0, leased: 0, coordination: 0 };
   const remainingMsOf = lifetimeReader(db);
   async function* pieces(): AsyncGenerator<string> {
+    revision = flags.revision ?? (await db.txn({ do: [] })).revision;
     let piece = formatHeaderLine(revision);
     for await (const entry of db.scan(
       { prefix: flags.prefix ?? '', includeInternal: true },
@@ -48,10 +51,19 @@ export async function exportKeys(
       yield piece;
       piece = '';
     }
+    isComplete = true;
     yield piece + FOOTER_LINE;
   }
-  if (file === '-') for await (const piece of pieces()) await out.writeData(piece);
-  else await replaceFile(file, pieces());
+  const reasonToKeep = async (old: string): Promise<string | null> => {
+    const kind = await classifyExport(old);
+    if (kind === 'no-export') return 'it is not a file from quorate export';
+    if (kind === 'no-keys' || !isComplete || counts.exported > 0) return null;
+    const selection = flags.prefix === undefined ? '' : ` with the prefix ${shellQuote(flags.prefix)}`;
+    return `it has keys, but the cluster has none to export${selection}`;
+  };
+  const ifExists = flags.overwrite === true ? 'overwrite' : reasonToKeep;
+  if (file === '-') await out.writeAll(pieces());
+  else await replaceFile({ name: file, ifExists }, pieces());
   const { exported, expired, leased, coordination } = counts;
   if (coordination > 0) printNotice(`lock and queue keys skipped: ${coordination}`);
   if (expired > 0) printNotice(`expired keys skipped: ${expired}`);

@@ -9,7 +9,6 @@
  * No command applies this file, because the log does not record what a write was computed from.
  * docs/operate/disaster-recovery.md defines the fields.
  */
-import { existsSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import path from 'node:path';
 
@@ -34,7 +33,8 @@ import {
 import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import type { CommandContext } from '../command/context.ts';
 import { toPrintableJson } from '../terminal/bytes-to-text.ts';
-import { replaceFile } from '../terminal/files.ts';
+import { type OutputFile, replaceFile, requireReplaceable } from '../terminal/replace-file.ts';
+import type { ExportFlags } from './export-keys.ts';
 import { FOOTER_LINE } from './key-lines.ts';
 import { findLostKeys } from './lost-keys.ts';
 
@@ -51,9 +51,14 @@ interface LostRevision {
 export async function exportLostKeys(
   { db, out, printNotice, interrupt }: CommandContext,
   file: string,
-  { lost: dir, prefix = '' }: { readonly lost: string; readonly prefix?: string },
+  { lost: dir, prefix = '', overwrite = false }: ExportFlags & { readonly lost: string },
 ): Promise<void> {
-  if (file !== '-') requireNewFile(file);
+  const reason = 'it may contain writes exported from another directory';
+  const output: OutputFile = {
+    name: file,
+    ifExists: overwrite ? 'overwrite' : () => Promise.resolve(reason),
+  };
+  if (file !== '-') await requireReplaceable(output);
   await rejectParentDirectory(dir);
   // The client learns the id of the cluster with its first request.
   await db.txn({ do: [] });
@@ -85,8 +90,8 @@ export async function exportLostKeys(
     }
     yield FOOTER_LINE;
   }
-  if (file === '-') for await (const piece of pieces()) await out.writeData(piece);
-  else await replaceFile(file, pieces());
+  if (file === '-') await out.writeAll(pieces());
+  else await replaceFile(output, pieces());
   printNotice(
     `locks, job attempts and retries, and access rules are not exported; quorate snapshot save FILE --data ${shellQuote(dir)} saves everything`,
   );
@@ -170,13 +175,6 @@ function describeJob(state: LostState, item: string): object {
 }
 
 /** An earlier export may be the last copy of the writes of a directory that was removed. */
-function requireNewFile(name: string): void {
-  if (!existsSync(name)) return;
-  const hint =
-    'specify a different FILE or move the existing one, which may contain writes exported from another directory';
-  throw invalidArgumentError(`${name} already exists`, hint);
-}
-
 /**
  * A directory that has only `lost/` would otherwise be exported as a corrupt data directory without any
  * writes.

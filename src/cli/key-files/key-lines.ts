@@ -56,6 +56,14 @@ export function formatKeyLine({ key, value, remainingMs }: KeyLine): string {
   return `${toPrintableJson({ key: bytesToJson(key), value: bytesToJson(value), remainingMs })}\n`;
 }
 
+/** Tells by its beginning whether a file is an export, also after an editor has saved it. */
+export async function classifyExport(file: string): Promise<'has-keys' | 'no-keys' | 'no-export'> {
+  const head = await readFileHeader(file);
+  const text = new TextDecoder(encodingOf(head)).decode(head).replaceAll(/\s/gu, '');
+  if (!text.startsWith(`{"format":"${FORMAT}",`)) return 'no-export';
+  return text.slice(text.indexOf('}') + 1) === FOOTER_LINE.trim() ? 'no-keys' : 'has-keys';
+}
+
 /**
  * Yields the keys of a file. Throws FORMAT_UNSUPPORTED, or INVALID_ARGUMENT with the number of a line that is
  * invalid or that `check` rejects.

@@ -1,55 +1,47 @@
-/** Creates a snapshot file under a temporary name, and renames it when it is complete and verified. */
-import { randomBytes } from 'node:crypto';
-import { lstat, realpath, rename, rm, stat } from 'node:fs/promises';
-import path from 'node:path';
-
-import { deleteAtExit } from '../../server/restore/backups/delete-at-exit.ts';
-import type { SnapshotManifest } from '../../server/restore/backups/new-cluster.ts';
-import { syncDirectory } from '../../server/restore/backups/staging-directory.ts';
-import { errorWithHint, type QuorateError } from '../../wire/errors.ts';
+/** Saves a snapshot file, which replaces only an earlier backup of the same data. */
+import type { BackupManifest } from '../../server/restore/backups/backup-file.ts';
+import { openBackup } from '../../server/restore/backups/read-backup.ts';
+import { UNKNOWN_CLUSTER_ID } from '../../server/restore/inspection/salvage.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import { printNamedValues } from '../terminal/named-values.ts';
 import type { Output } from '../terminal/output.ts';
+import { type OutputFile, replaceFileWith, requireReplaceable } from '../terminal/replace-file.ts';
+import type { SnapshotDestination } from './snapshot-file.ts';
 import { manifestFields } from './verify-restore.ts';
 
-/**
- * Saves a snapshot file atomically. `write` must call `writeSnapshotFile` with the temporary path that it is
- * given.
- */
+export interface SnapshotTarget {
+  readonly file: string;
+  readonly overwrite?: boolean | undefined;
+}
+
+/** `write` must call `writeSnapshotFile` with the destination that it is given. */
 export async function saveAtomically(
   out: Output | null,
-  name: string,
-  write: (tempPath: string) => Promise<SnapshotManifest>,
-): Promise<SnapshotManifest> {
-  const file = await resolveTargetPath(name);
-  const tempPath = `${file}.${randomBytes(4).toString('hex')}.new`;
-  using _ = deleteAtExit(tempPath);
+  { file: name, overwrite = false }: SnapshotTarget,
+  write: (destination: SnapshotDestination) => Promise<BackupManifest>,
+): Promise<BackupManifest> {
+  let next: BackupManifest | null = null;
+  const output: OutputFile = { name, ifExists: overwrite ? 'overwrite' : (old) => reasonToKeep(old, next) };
+  const onManifest = async (manifest: BackupManifest): Promise<void> => {
+    next = manifest;
+    await requireReplaceable(output);
+  };
+  const { file, result } = await replaceFileWith(output, (path) => write({ path, onManifest }));
+  if (out !== null) await printNamedValues(out, { file, ...manifestFields(result) });
+  return result;
+}
+
+/** `next` describes the new backup; null while that is unknown. */
+async function reasonToKeep(file: string, next: BackupManifest | null): Promise<string | null> {
   try {
-    const manifest = await write(tempPath);
-    await rename(tempPath, file);
-    await syncDirectory(path.dirname(file));
-    if (out !== null) await printNamedValues(out, { file, ...manifestFields(manifest) });
-    return manifest;
-  } finally {
-    await rm(tempPath, { force: true });
+    await using old = await openBackup(file);
+    const { clusterId } = old.manifest;
+    if (next === null) return null;
+    const lineage = [next.clusterId, ...(next.originalClusters ?? []), ...(next.restoredFrom ?? [])];
+    if (clusterId !== UNKNOWN_CLUSTER_ID && lineage.includes(clusterId)) return null;
+    return `it is a backup of cluster ${clusterId}, from which cluster ${next.clusterId} was neither restored nor recovered`;
+  } catch (error) {
+    if (!QuorateError.is(error) || error.code === 'INVALID_ARGUMENT') throw error;
+    return 'it is not a backup that this version of Quorate can read';
   }
-}
-
-/** Returns the path to write, with symbolic links resolved. Rejects anything but a regular file. */
-async function resolveTargetPath(file: string): Promise<string> {
-  const found = await lstat(file).catch((cause: NodeJS.ErrnoException) => {
-    if (cause.code === 'ENOENT') return null;
-    throw invalidTargetError(file, cause.message, cause);
-  });
-  if (found === null) return file;
-  const resolved = await realpath(file).catch((cause: unknown) => {
-    throw invalidTargetError(file, 'it is a dangling symbolic link', cause);
-  });
-  const there = await stat(resolved);
-  if (there.isFile()) return resolved;
-  throw invalidTargetError(file, there.isDirectory() ? 'it is a directory' : 'it is not a regular file');
-}
-
-export function invalidTargetError(file: string, why: string, cause?: unknown): QuorateError {
-  const hint = 'specify the path of a new file, or of a regular file to replace';
-  return errorWithHint('INVALID_ARGUMENT', `cannot save a snapshot to ${file}: ${why}`, hint, { cause });
 }

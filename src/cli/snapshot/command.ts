@@ -10,9 +10,10 @@ import {
   bumpRevisionFlag,
   envFlag,
   integerParser,
+  overwriteFlag,
   parseDirectoryPath,
   parseDuration,
-  parseFilePath,
+  parseOutputPath,
   quantityParser,
 } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
@@ -44,6 +45,7 @@ interface SaveFlags {
   readonly keep?: number;
   readonly log?: boolean;
   readonly local?: boolean;
+  readonly overwrite?: boolean;
 }
 
 /** Default number of snapshots that `--every` keeps: a week's worth at an interval of 6 h. */
@@ -75,11 +77,11 @@ function addSaveCommand(
     .summary('Save a snapshot of a running cluster or a stopped node')
     .description(
       'Save a snapshot of all keys to a file. It contains every write that was acknowledged before the command began. ' +
-        'The snapshot is downloaded from a follower if possible, verified, and only then renamed to FILE, replacing ' +
-        'any existing file. If a step fails, FILE is unchanged. Symbolic links are followed; devices and named pipes ' +
-        'are rejected.',
+        'The snapshot is downloaded from a follower if possible, verified, and only then renamed to FILE. If a step ' +
+        'fails, FILE is unchanged. An existing FILE must be empty, or a backup of this cluster or of one that it was ' +
+        'restored or recovered from. Symbolic links are followed; devices and named pipes are rejected.',
     )
-    .argument('<FILE>', 'output file, or - for standard output', parseFilePath)
+    .argument('<FILE>', 'output file, or - for standard output', parseOutputPath)
     .addHelpText('after', SAVE_HELP);
   addEndpointsFlag(save)
     .addOption(
@@ -98,6 +100,7 @@ function addSaveCommand(
         .conflicts(['context', 'endpoints', 'timeout', 'every']),
     )
     .option('--accept-loss', ACCEPT_LOSS_HELP)
+    .addOption(overwriteFlag().conflicts('every'))
     .addOption(
       new Option(
         '--local',
@@ -133,15 +136,16 @@ function addSaveCommand(
       }
       const { SnapshotOutput } = await import('./standard-streams.ts');
       const output = file === '-' ? new SnapshotOutput(io, interrupt) : null;
+      const target = { file, overwrite: flags.overwrite };
       if (data !== undefined) {
         const offline = await import('./save-offline.ts');
         const source = { data, interrupt, acceptLoss: flags.acceptLoss === true };
-        if (output === null) await offline.saveFromDataDirectory(out, io.stderr, { file, ...source });
+        if (output === null) await offline.saveFromDataDirectory(out, io.stderr, target, source);
         else await offline.saveDataDirectoryToStandardOutput(output, io.stderr, source);
         return;
       }
       const { saveSnapshot, saveToStandardOutput } = await import('./save.ts');
-      if (output === null) await saveSnapshot(out, file, options, io.stderr);
+      if (output === null) await saveSnapshot(out, target, options, io.stderr);
       else await saveToStandardOutput(output, options);
     });
   });
@@ -244,7 +248,7 @@ const SAVE_HELP = `
 To encrypt, compress or upload a snapshot, write it to standard output. If the command fails, its exit code is nonzero,
 and verify and restore reject the partial output. The shell truncates an existing file even then, so use a new name.
 Enable pipefail to detect failures in a pipeline:
-  set -o pipefail
+  set -o pipefail; umask 077
   file=backup-$(date +%FT%H%M%S).snapshot.gpg
   quorate snapshot save - | gpg --encrypt --recipient ops >$file.part &&
   gpg --decrypt $file.part | quorate snapshot verify - && mv $file.part $file

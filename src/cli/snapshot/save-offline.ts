@@ -13,14 +13,14 @@ import { openLatestData } from '../../server/restore/inspection/offline-director
 import { offlineStateOptions, withScratchFile } from '../../server/restore/inspection/offline-state.ts';
 import { type SalvagedState, salvageState } from '../../server/restore/inspection/salvage.ts';
 import type { Output } from '../terminal/output.ts';
-import { invalidTargetError, saveAtomically } from './atomic-save.ts';
+import { invalidOutputError } from '../terminal/replace-file.ts';
+import { type SnapshotTarget, saveAtomically } from './atomic-save.ts';
 import { describeDataLoss, requireNoDataLoss, toSalvageError } from './salvage-report.ts';
 import { showProgressIfSlow } from './save-progress.ts';
 import { writeSnapshotFile } from './snapshot-file.ts';
 import type { SnapshotOutput } from './standard-streams.ts';
 
 export interface OfflineSaveOptions {
-  readonly file: string;
   /** The data directory. */
   readonly data: string;
   /** Whether to save a state that may lack acknowledged writes. */
@@ -31,20 +31,21 @@ export interface OfflineSaveOptions {
 export async function saveFromDataDirectory(
   out: Output,
   stderr: Writable,
-  { file, ...source }: OfflineSaveOptions,
+  target: SnapshotTarget,
+  source: OfflineSaveOptions,
 ): Promise<void> {
   const { data, interrupt } = source;
   let description = '';
-  await saveAtomically(out, file, async (beside) => {
-    if (await isInsideDirectory(data, beside)) {
-      throw invalidTargetError(file, `the path is inside the source data directory ${data}`);
+  await saveAtomically(out, target, async (destination) => {
+    if (await isInsideDirectory(data, destination.path)) {
+      throw invalidOutputError(target.file, `the path is inside the source data directory ${data}`);
     }
-    return await withScratchFile(path.dirname(beside), async (options) => {
+    return await withScratchFile(path.dirname(destination.path), async (options) => {
       const copy = await salvageDataDirectory(source, options, stderr);
       try {
         description = describeContents(copy);
         return await writeSnapshotFile(
-          beside,
+          destination,
           stopOnAbort(encodeStateAsBackup(copy.machine, copy.origin), interrupt),
           stderr,
         );
@@ -59,7 +60,7 @@ export async function saveFromDataDirectory(
 export async function saveDataDirectoryToStandardOutput(
   output: SnapshotOutput,
   stderr: Writable,
-  source: Omit<OfflineSaveOptions, 'file'>,
+  source: OfflineSaveOptions,
 ): Promise<void> {
   const copy = await salvageDataDirectory(source, offlineStateOptions(tmpdir()), stderr);
   try {
@@ -71,7 +72,7 @@ export async function saveDataDirectoryToStandardOutput(
 }
 
 async function salvageDataDirectory(
-  { data, acceptLoss, interrupt }: Omit<OfflineSaveOptions, 'file'>,
+  { data, acceptLoss, interrupt }: OfflineSaveOptions,
   options: StateOptions,
   stderr: Writable,
 ): Promise<SalvagedState> {

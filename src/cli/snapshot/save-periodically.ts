@@ -24,6 +24,7 @@ import { withKeepAlive } from '../cluster/connection.ts';
 import { ClusterReportPoller } from '../cluster/follow-cluster.ts';
 import { withHint } from '../terminal/format-error.ts';
 import type { Output } from '../terminal/output.ts';
+import { throwIfHungUp, throwIfStdoutClosed } from '../terminal/stop-signals.ts';
 import { archiveLog, createLogArchiver } from './archive-log.ts';
 import { FailureReporter, toJobError } from './background-job.ts';
 import type { DownloadOptions } from './download.ts';
@@ -76,6 +77,8 @@ export async function savePeriodically(
     snapshots.run(() => archiver?.requestNewFile()),
     watchCluster(options, newReporter(), () => [...snapshots.failures, archiver?.failure ?? null], archiver),
   ]);
+  throwIfHungUp();
+  throwIfStdoutClosed();
 }
 
 /** If the job added its files to those of another format, neither version could verify the directory. */
@@ -202,10 +205,14 @@ class ScheduledSnapshots {
     const newest = archiveFileName('snapshot', timeOfDayMs);
     const file = path.join(dir.path, newest);
     // Supervisors merge standard output into the log, so only --output json prints a result.
-    const manifest = await saveSnapshot(out.format === 'json' ? out : null, file, {
-      ...options,
-      everyMs,
-    }).catch((error: unknown) => {
+    const manifest = await saveSnapshot(
+      out.format === 'json' ? out : null,
+      { file },
+      {
+        ...options,
+        everyMs,
+      },
+    ).catch((error: unknown) => {
       this.#saveFailure = toJobError(error);
       throw error;
     });

@@ -1,6 +1,7 @@
 /** Verifies a backup while it is saved, and shows how far it is. */
+
+import type { BackupManifest } from '../../server/restore/backups/backup-file.ts';
 import { streamSource } from '../../server/restore/backups/byte-source.ts';
-import type { SnapshotManifest } from '../../server/restore/backups/new-cluster.ts';
 import { readBackup } from '../../server/restore/backups/read-backup.ts';
 import type { OutputStream } from '../terminal/io.ts';
 import { PROGRESS_DELAY_MS, ProgressLine } from '../terminal/progress-line.ts';
@@ -25,15 +26,19 @@ export function showProgressIfSlow(stderr: OutputStream, step: () => string): Di
   };
 }
 
-/** Reads all pieces, and rejects as `BackupFile.check` does. Without `stderr` it shows nothing. */
+/**
+ * Reads all pieces, and rejects as `BackupFile.check` or `onManifest` does. Without `stderr` it shows nothing.
+ */
 export async function verifyWithProgress(
   name: string,
   pieces: AsyncIterable<Uint8Array>,
   stderr?: OutputStream,
-): Promise<SnapshotManifest> {
+  onManifest?: (manifest: BackupManifest) => Promise<void>,
+): Promise<BackupManifest> {
   let step = 'creating the snapshot';
   using _ = stderr === undefined ? null : showProgressIfSlow(stderr, () => step);
   await using backup = await readBackup(name, streamSource(pieces));
+  await onManifest?.(backup.manifest);
   let bytes = 0;
   await backup.check((chunk) => {
     bytes += chunk.length;

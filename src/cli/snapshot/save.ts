@@ -6,22 +6,22 @@ import { nodeClient } from '../cluster/node-client.ts';
 import { withHint } from '../terminal/format-error.ts';
 import type { OutputStream } from '../terminal/io.ts';
 import type { Output } from '../terminal/output.ts';
-import { saveAtomically } from './atomic-save.ts';
+import { type SnapshotTarget, saveAtomically } from './atomic-save.ts';
 import { type DownloadOptions, downloadSnapshot } from './download.ts';
 import { writeSnapshotFile } from './snapshot-file.ts';
 import type { SnapshotOutput } from './standard-streams.ts';
 
 export async function saveSnapshot(
   out: Output | null,
-  file: string,
+  target: SnapshotTarget,
   options: DownloadOptions,
   stderr?: OutputStream,
 ): Promise<SnapshotManifest> {
   let source = '';
-  const manifest = await saveAtomically(out, file, async (tempPath) => {
+  const manifest = await saveAtomically(out, target, async (destination) => {
     const { client, saved } = await downloadFromAnyNode(
       options,
-      (pieces) => writeSnapshotFile(tempPath, pieces, stderr),
+      (pieces) => writeSnapshotFile(destination, pieces, stderr),
       () => true,
     );
     source = client;
@@ -103,7 +103,8 @@ async function downloadFromAnyNode<Saved>(
     try {
       return { client, saved: await save(downloadSnapshot(client, options)) };
     } catch (error) {
-      const isLocal = QuorateError.is(error) && error.code === 'IO_FAILED';
+      const isLocal =
+        QuorateError.is(error) && (error.code === 'IO_FAILED' || error.code === 'INVALID_ARGUMENT');
       if (options.interrupt.aborted || isLocal || !mayRepeat()) throw error;
       rejection = error;
     }

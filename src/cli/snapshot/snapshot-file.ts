@@ -3,7 +3,7 @@ import { readSync, writeFileSync } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
 
 import { open } from '../../base/open-file.ts';
-import type { SnapshotManifest } from '../../server/restore/backups/new-cluster.ts';
+import type { BackupManifest } from '../../server/restore/backups/backup-file.ts';
 import { errorWithHint, wrapError } from '../../wire/errors.ts';
 import { messageOf } from '../../wire/thrown.ts';
 import type { OutputStream } from '../terminal/io.ts';
@@ -13,19 +13,25 @@ import { verifyWithProgress } from './save-progress.ts';
 const SYNC_EVERY_BYTES = 8 * 1024 * 1024;
 const READ_BYTES = 256 * 1024;
 
+export interface SnapshotDestination {
+  readonly path: string;
+  /** Called before the data is transferred. If it rejects, so does the save. */
+  readonly onManifest?: (manifest: BackupManifest) => Promise<void>;
+}
+
 /**
  * Resolves when the file is durable and verified. Rejects with INVALID_ARGUMENT if it cannot be created, with
  * IO_FAILED or CORRUPT, or with the error of `pieces`.
  */
 export async function writeSnapshotFile(
-  file: string,
+  { path: file, onManifest }: SnapshotDestination,
   pieces: AsyncIterable<Uint8Array>,
   stderr?: OutputStream,
-): Promise<SnapshotManifest> {
+): Promise<BackupManifest> {
   await using target = await open(file, 'w+', 0o600).catch((cause: unknown) => {
     throw wrapError('INVALID_ARGUMENT', 'cannot create the snapshot file', cause);
   });
-  return await verifyWithProgress(file, writeAndReadBack(target, pieces), stderr);
+  return await verifyWithProgress(file, writeAndReadBack(target, pieces), stderr, onManifest);
 }
 
 /**

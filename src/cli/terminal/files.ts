@@ -1,14 +1,12 @@
-/** Reads and replaces the files that a command line names. */
+/** Reads the files that a command line names. */
 
-import { randomBytes } from 'node:crypto';
 import { createReadStream, createWriteStream, existsSync } from 'node:fs';
-import { mkdtemp, realpath, rename, rm, stat } from 'node:fs/promises';
+import { mkdtemp, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 
-import { open } from '../../base/open-file.ts';
 import { deleteAtExit } from '../../server/restore/backups/delete-at-exit.ts';
 import { invalidArgumentError, QuorateError, wrapError } from '../../wire/errors.ts';
 import { FILE_TYPE_DETECTION_BYTES, rejectForeignDataDirectory } from '../../wire/snapshots/file-kinds.ts';
@@ -58,28 +56,6 @@ export async function readFileHeader(file: string): Promise<Uint8Array> {
 
 function throwCopyError(cause: unknown): never {
   throw fileError('IO_FAILED', `failed to copy the input to ${tmpdir()}`, cause);
-}
-
-/**
- * Writes a file that only its owner can read. A file of that name is replaced only once the new one is
- * complete.
- */
-export async function replaceFile(name: string, content: string | AsyncIterable<string>): Promise<void> {
-  const file = await realpath(name).catch(() => name);
-  const found = await stat(file).catch(() => null);
-  if (found?.isFile() === false) throw invalidArgumentError(`${name} is not a regular file`);
-  const temporary = `${file}.${randomBytes(4).toString('hex')}.new`;
-  using _ = deleteAtExit(temporary);
-  try {
-    await using target = await open(temporary, 'wx', 0o600);
-    // Under Yarn's Plug'n'Play, `writeFile` does not accept an iterable.
-    for await (const part of typeof content === 'string' ? [content] : content) await target.writeFile(part);
-    await target.sync();
-    await rename(temporary, file);
-  } catch (cause) {
-    await rm(temporary, { force: true }).catch(() => {});
-    throw fileError('IO_FAILED', `${name} cannot be written`, cause);
-  }
 }
 
 /** Returns `cause` if it is a QuorateError, and else an error with this code. */

@@ -74,7 +74,7 @@ export class Output {
   /** Writes a document that is useless unless it is complete. Rejects with IO_FAILED if the reader exits. */
   async writeAll(pieces: AsyncIterable<string>): Promise<void> {
     try {
-      for await (const piece of pieces) await this.write(piece);
+      for await (const piece of pieces) await this.writeData(piece);
     } finally {
       // The closed output also cancels the source of `pieces`, whose error would hide the cause.
       throwIfStdoutClosed();

@@ -52,7 +52,12 @@ export async function saveBackup(
       const { wallClock, originalClusters, leaderlessMs } = admin.status();
       // A node without a leader has had the same state since it lost the last one.
       const stateAtMs = wallClock === null ? undefined : Math.ceil(wallClock.nowMs - leaderlessMs);
-      const manifest = { ...snapshot.manifest, originalClusters, stateAtMs };
+      const manifest = {
+        ...snapshot.manifest,
+        originalClusters,
+        restoredFrom: admin.restoredFrom,
+        stateAtMs,
+      };
       const pieces = encodeBackup(manifest, async (chunk) => {
         admin.require(caller, { permission: 'snapshot' }, 'snapshot');
         return await snapshot.read(chunk);

@@ -31,6 +31,7 @@ import { BackupJobs } from '../runtime/events/backup-jobs.ts';
 import { nextBackupSchedule } from '../runtime/events/backup-schedule.ts';
 import { writeToEventLog } from '../runtime/events/event-log.ts';
 import type { RecentEvents } from '../runtime/events/recent-events.ts';
+import { NO_BACKUP_AT_MS, restoredFromOf } from '../runtime/events/restore-origin.ts';
 import type { AuditRecord, AuditSink } from '../runtime/host/audit.ts';
 import type { HostClock } from '../runtime/host/node-host.ts';
 import { formatMetrics } from '../runtime/metrics/exposition.ts';
@@ -416,7 +417,8 @@ export class NodeAdmin {
     const { wallClock } = this.status();
     if (wallClock === null) return;
     try {
-      const details = { ...nextBackupSchedule(this.lastBackup, wallClock.nowMs, everyMs), archivesLog };
+      const schedule = nextBackupSchedule(this.lastBackup, wallClock.nowMs, everyMs);
+      const details = { ...schedule, archivesLog, restoredFrom: this.restoredFrom };
       const record = { kind: 'backup', atMs: wallClock.nowMs, details } as const;
       await writeToEventLog(this.ownClient, record, RECORD_TIMEOUT_MS);
     } catch (error) {
@@ -426,7 +428,13 @@ export class NodeAdmin {
 
   /** The record of the last backup that a client has fetched from any node. */
   get lastBackup(): EventLogRecord | undefined {
-    return this.node.runtime()?.machine.eventLog.backup.at(-1);
+    return this.node.runtime()?.machine.eventLog.backup.findLast(({ atMs }) => atMs !== NO_BACKUP_AT_MS);
+  }
+
+  /** The ids of the clusters that this one was restored from, newest first; undefined if there are none. */
+  get restoredFrom(): readonly string[] | undefined {
+    const machine = this.node.runtime()?.machine;
+    return machine && restoredFromOf(machine);
   }
 
   /**

@@ -54,7 +54,7 @@ test('a snapshot is saved at the target of a link, and replaces only files', asy
   await using cluster = await startCluster({ nodes: 1 });
   const { dir } = cluster.backend;
   const at = (name: string): string => path.join(dir, name);
-  await writeFile(at('older'), 'to be replaced');
+  await writeFile(at('older'), '');
   await symlink('older', at('link'));
   const saved = await quorate(['snapshot', 'save', at('link'), '--endpoints', cluster.endpoints]);
   expect(saved, saved.err).toMatchObject({ code: 0 });

@@ -17,13 +17,17 @@ test('an incomplete snapshot file is deleted if the process exits while saving i
   const dir = await temporaryDirectory();
   const before = process.listeners('exit');
   const left: (readonly string[])[] = [];
-  const saving = saveAtomically(createOutput(fakeIo(), 'raw'), path.join(dir, 'saved'), async (beside) => {
-    await writeFile(beside, 'a part');
-    left.push(await readdir(dir));
-    endProcess(before);
-    left.push(await readdir(dir));
-    throw new Error('no more');
-  });
+  const saving = saveAtomically(
+    createOutput(fakeIo(), 'raw'),
+    { file: path.join(dir, 'saved') },
+    async ({ path: beside }) => {
+      await writeFile(beside, 'a part');
+      left.push(await readdir(dir));
+      endProcess(before);
+      left.push(await readdir(dir));
+      throw new Error('no more');
+    },
+  );
   await expect(saving).rejects.toThrow('no more');
   expect(left).toEqual([[expect.stringMatching(/^saved\..*\.new$/u)], []]);
   expect(process.listeners('exit')).toEqual(before);

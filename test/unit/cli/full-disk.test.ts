@@ -35,7 +35,7 @@ test('a backup without enough disk space fails', { tags: ['linux'] }, async () =
   const pieces = (async function* () {
     yield Buffer.from('a');
   })();
-  await expect(writeSnapshotFile('/dev/full', pieces)).rejects.toMatchObject({
+  await expect(writeSnapshotFile({ path: '/dev/full' }, pieces)).rejects.toMatchObject({
     code: 'IO_FAILED',
     outcome: 'not-applied',
   });

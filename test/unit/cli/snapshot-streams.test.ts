@@ -79,7 +79,9 @@ test('a download to a file is rejected if a bit is flipped, or if it is truncate
     whole.with(at, whole.readUInt8(at) ^ 1),
   );
   for (const bytes of [...flipped, whole.subarray(0, -1), Buffer.concat([whole, whole])]) {
-    await expect(writeSnapshotFile(file, Readable.from([bytes]))).rejects.toMatchObject({ code: 'CORRUPT' });
+    await expect(writeSnapshotFile({ path: file }, Readable.from([bytes]))).rejects.toMatchObject({
+      code: 'CORRUPT',
+    });
   }
 });
 

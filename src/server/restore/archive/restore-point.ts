@@ -122,7 +122,7 @@ async function loadFromCatalog(
   const stateAtMs = receivedAtMs === null ? changedAtMs : Math.max(receivedAtMs, changedAtMs ?? 0);
   return {
     machine,
-    manifest: { last, membership, stateAtMs },
+    manifest: { ...manifest, last, membership, stateAtMs },
     issuedRevision: Math.max(...findRanges(whole).map((each) => each.lastRevision)),
     clusterId: manifest.clusterId,
     snapshot: base.name,

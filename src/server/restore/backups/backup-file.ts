@@ -32,13 +32,20 @@ export interface BackupManifest extends SnapshotManifest {
   readonly stateAtMs?: number | undefined;
   /** The clusters that this one has replaced. A backup job that restarts does not return to them. */
   readonly originalClusters?: readonly string[];
+  /** The clusters that this one was restored from. This backup may replace theirs. */
+  readonly restoredFrom?: readonly string[] | undefined;
 }
 
-export function hasValidBackupFields({ stateAtMs = 0, originalClusters = [] }: BackupManifest): boolean {
+export function hasValidBackupFields({
+  stateAtMs = 0,
+  originalClusters = [],
+  restoredFrom = [],
+}: BackupManifest): boolean {
   return (
     Number.isSafeInteger(stateAtMs) &&
-    Array.isArray(originalClusters) &&
-    originalClusters.every((id) => typeof id === 'string')
+    [originalClusters, restoredFrom].every(
+      (ids) => Array.isArray(ids) && ids.every((id) => typeof id === 'string'),
+    )
   );
 }
 

@@ -5,6 +5,7 @@ import { crc32 } from 'node:zlib';
 import type { StateMachine } from '../../../kv/index.ts';
 import { SNAPSHOT_CHUNK_BYTES } from '../../../storage/index.ts';
 import { encodeChunks } from '../../maintenance/snapshots/chunks.ts';
+import { restoredFromOf } from '../../runtime/events/restore-origin.ts';
 import { type BackupManifest, encodeBackup } from './backup-file.ts';
 
 /**
@@ -14,7 +15,10 @@ import { type BackupManifest, encodeBackup } from './backup-file.ts';
  */
 export async function* encodeStateAsBackup(
   machine: StateMachine,
-  origin: Pick<BackupManifest, 'stateAtMs' | 'clusterId' | 'last' | 'term' | 'membership'>,
+  origin: Pick<
+    BackupManifest,
+    'stateAtMs' | 'clusterId' | 'originalClusters' | 'last' | 'term' | 'membership'
+  >,
 ): AsyncGenerator<Uint8Array> {
   const chunks: number[] = [];
   let bytes = 0;
@@ -25,6 +29,7 @@ export async function* encodeStateAsBackup(
   const { clusterTimeMs, revision, history } = machine;
   const manifest = {
     ...origin,
+    restoredFrom: restoredFromOf(machine),
     // A restore begins a new history, so a backup needs nothing about earlier entries.
     membershipIndex: origin.last.index,
     terms: [],

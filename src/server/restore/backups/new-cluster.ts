@@ -14,6 +14,7 @@ import type { AccessRules } from '../../../kv/access/rules.ts';
 import { type DataDirectory, openDataDirectory, type SnapshotManifest } from '../../../storage/index.ts';
 import type { PeerEndpoint } from '../../../transport/index.ts';
 import { SnapshotDecoder, type StateOptions } from '../../maintenance/snapshots/chunks.ts';
+import { recordRestoreOrigin } from '../../runtime/events/restore-origin.ts';
 import { withScratchFile } from '../inspection/offline-state.ts';
 import type { BackupManifest } from './backup-file.ts';
 import { type BackupFile, openBackup } from './read-backup.ts';
@@ -23,7 +24,9 @@ import { StagingDirectory } from './staging-directory.ts';
 export type { SnapshotManifest };
 
 /** A state from which a new cluster can be made. The caller must close the state machine. */
-export type LoadedBackup = Pick<RestoreOptions, 'machine' | 'manifest' | 'issuedRevision'>;
+export interface LoadedBackup extends Pick<RestoreOptions, 'machine' | 'issuedRevision'> {
+  readonly manifest: RestoreOptions['manifest'] & Pick<BackupManifest, 'clusterId' | 'originalClusters'>;
+}
 
 export interface LoadedSnapshot extends LoadedBackup {
   readonly manifest: BackupManifest;
@@ -90,6 +93,8 @@ export async function restoreWithStateOptions(
     : backup(state));
   try {
     const { revision, keyCount } = loaded.machine;
+    const { clusterId, originalClusters = [] } = loaded.manifest;
+    recordRestoreOrigin(loaded.machine, [clusterId, ...originalClusters]);
     const restore = { ...options, ...loaded, randomBytes, timeOfDayMs: Date.now() };
     const made = await restoreDataDirectories(staging.dir, names, restore);
     interrupt?.throwIfAborted();

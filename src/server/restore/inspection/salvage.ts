@@ -42,7 +42,8 @@ import {
 import { conflictsWithLog } from './replay.ts';
 import { applyNewerStoredRules } from './stored-rules.ts';
 
-const UNKNOWN_CLUSTER_ID = '0'.repeat(32);
+/** Stands for the id of a cluster whose identity file and snapshots are lost. */
+export const UNKNOWN_CLUSTER_ID = '0'.repeat(32);
 const IDENTITY_LOST =
   'the identity file is missing or corrupt, so the log was replayed without verifying its origin, and without any rules from init --access';
 
@@ -58,6 +59,8 @@ export interface SalvagedState {
   readonly origin: Pick<SnapshotMetadata, 'clusterId' | 'last' | 'term' | 'membership'> & {
     /** When the node last wrote its log, by the time of a file; undefined if that file is lost. */
     readonly stateAtMs: number | undefined;
+    /** The clusters that this one has replaced by a recovery. */
+    readonly originalClusters: readonly string[];
   };
   /**
    * The commit index that the node last stored on disk; the true one may be higher. The leader may have
@@ -119,7 +122,12 @@ export async function salvageState(
       nodeId: identity?.nodeId ?? null,
       machine,
       forkedAt: identity?.forked?.index ?? null,
-      origin: { ...origin, term: Math.max(origin.last.term, state?.hardState.term ?? 0), stateAtMs },
+      origin: {
+        ...origin,
+        term: Math.max(origin.last.term, state?.hardState.term ?? 0),
+        stateAtMs,
+        originalClusters: genesis?.recoveryOrigin?.originalClusters ?? [],
+      },
       committedIndex: Math.max(snapshot.last.index, state?.commitHint ?? 0),
       ignoredCorruption,
       losses: [...losses, ...access],
