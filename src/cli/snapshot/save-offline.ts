@@ -35,11 +35,11 @@ export async function saveFromDataDirectory(
   source: OfflineSaveOptions,
 ): Promise<void> {
   const { data, interrupt } = source;
+  if (await isInsideDirectory(data, await realpath(target.file).catch(() => target.file))) {
+    throw invalidOutputError(target.file, `the path is inside the source data directory ${data}`);
+  }
   let description = '';
   await saveAtomically(out, target, async (destination) => {
-    if (await isInsideDirectory(data, destination.path)) {
-      throw invalidOutputError(target.file, `the path is inside the source data directory ${data}`);
-    }
     return await withScratchFile(path.dirname(destination.path), async (options) => {
       const copy = await salvageDataDirectory(source, options, stderr);
       try {
