@@ -32,7 +32,9 @@ export function createApp(db, { secret, limit = 5, windowMs = 10_000, sessionMs 
   app.post('/logout', (request, response, next) => {
     request.session.destroy((error) => (error ? next(error) : response.end()));
   });
-  app.get('/limited', rateLimit({ store: new RateLimitStore(db), limit, windowMs }), (_, response) => {
+  // Limiters with the same prefix, window and limit share their counters.
+  const limits = new RateLimitStore(db, { prefix: 'limits/' });
+  app.get('/limited', rateLimit({ store: limits, limit, windowMs }), (_, response) => {
     response.json('passed');
   });
   app.get('/cached', async (_, response) => {

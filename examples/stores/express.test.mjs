@@ -196,5 +196,5 @@ test('a request that cannot be taken back stays counted, without an unhandled re
   });
   await fetch(await serve(app));
   await vi.waitFor(() => expect(decrement).toHaveResolved());
-  expect((await db.get('limits/ada'))?.text()).toBe('1');
+  expect((await db.get(`${store.prefix}ada`))?.text()).toBe('1');
 });

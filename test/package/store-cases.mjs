@@ -2,7 +2,7 @@
  * Cases that must pass with our stores and with the Redis stores that they replace. stores-redis.test.ts runs
  * this file in a project that has the libraries, so the type check and lint of the repository leave it out.
  */
-import { deepStrictEqual as equal, ok, rejects } from 'node:assert';
+import { deepStrictEqual as equal, ok, rejects, throws } from 'node:assert';
 import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
@@ -355,6 +355,53 @@ describe('stores', { timeout: 120_000 }, () => {
     await store.compareAndSet('a', 'ab', regenerated);
     await store.destroy('a');
     await rejects(store.compareAndSet('a', 'ab', regenerated), { code: 'ENOENT' });
+  });
+
+  test('limiters count separately, and the copies of a limiter together', async (t) => {
+    const other = await connect(cluster.url);
+    t.after(() => other.close());
+    const limited = (client, windowMs, max) =>
+      serve(t, rateLimit({ store: new RateLimitStore(client), windowMs, max }), (_, response) =>
+        response.end(),
+      );
+    const loose = [await limited(db, 1_000, 100), await limited(db, 900_000, 100)];
+    const logins = [await limited(db, 900_000, 2), await limited(other, 900_000, 2)];
+    const statuses = [];
+    for (const url of [...loose, ...logins, ...logins]) statuses.push((await fetch(url)).status);
+    equal(statuses, [200, 200, 200, 200, 429, 429]);
+  });
+
+  test('a limiter that would use the counters of another cannot be created', async (t) => {
+    t.mock.method(console, 'error', () => {});
+    const store = new RateLimitStore(db);
+    const url = await serve(t, rateLimit({ store, max: 77 }), (_, response) => response.end());
+    throws(() => rateLimit({ store, max: 78 }), { code: 'INVALID_ARGUMENT' });
+    throws(() => rateLimit({ store: new RateLimitStore(db), max: 77 }), { code: 'INVALID_ARGUMENT' });
+    equal((await fetch(url)).headers.get('x-ratelimit-remaining'), '76');
+    await store.resetKey('ada');
+  });
+
+  test('a KeyvStore rejects a second Keyv instance, and keeps serving the first', async () => {
+    const users = { namespace: 'users' };
+    for (const [first, second] of [
+      [users, { namespace: 'cache' }],
+      [users, { namespace: 'users:old', useKeyPrefix: false, emitErrors: false }],
+      [users, {}],
+      [{}, users],
+    ]) {
+      const store = new KeyvStore(db);
+      const keyv = new Keyv({ store, ...first });
+      await keyv.set('ada', 1);
+      throws(() => new Keyv({ store }, second), { code: 'INVALID_ARGUMENT' });
+      equal(await keyv.get('ada'), 1);
+    }
+  });
+
+  test('a Keyv instance can change its namespace', { skip: KEYV_MAJOR === 4 }, async () => {
+    const keyv = new Keyv(new KeyvStore(db));
+    keyv.namespace = 'renamed';
+    await keyv.set('ada', 1);
+    equal(await new Keyv(new KeyvStore(db), { namespace: 'renamed' }).get('ada'), 1);
   });
 
   test('a session that is stored as plain JSON is readable', async () => {

@@ -32,7 +32,7 @@ export type DeleteRange =
 
 /** ASCII punctuation, a space, a zero byte, or one of the four separator characters of ASCII. */
 // oxlint-disable-next-line no-control-regex -- binary keys are separated by control characters
-const FINAL_SEPARATOR = /[\0\x1c-/:-@[-`{-~]$/u;
+export const FINAL_SEPARATOR = /[\0\x1c-/:-@[-`{-~]$/u;
 
 /** Replaces `{ all: true }` with the range that it selects, and returns any other target as it is. */
 export function expandAll(target: DeleteRange): Range {

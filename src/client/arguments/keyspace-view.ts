@@ -61,7 +61,11 @@ export class KeyspaceView<In, Out> {
     return new KeyspaceView(this.#limits, codec, this.#prefix);
   }
 
-  /** All views of a client share its function for the limits. */
+  /** Identifies the client: all of its views share its function for the limits. */
+  get client(): object {
+    return this.#limits;
+  }
+
   hasSameClient(other: KeyspaceView<never, unknown> | undefined): boolean {
     return other !== undefined && other.#limits === this.#limits;
   }

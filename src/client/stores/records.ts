@@ -11,8 +11,8 @@ import type { Entry } from '../arguments/entry.ts';
 import { concatBytes } from '../arguments/keys.ts';
 import { valueBytes } from '../arguments/values.ts';
 import type { TxnCompare, TxnStep } from '../keyspace/txn-types.ts';
-import type { Namespace } from '../namespace.ts';
 import { clampTtl, storeKey, toWellFormed } from './store-keys.ts';
+import type { StoreKeyspace } from './store-keyspace.ts';
 
 export interface NewRecord {
   /** The session ID or Keyv key. */
@@ -24,37 +24,66 @@ export interface NewRecord {
   readonly expiresAt: number | null;
 }
 
-interface StoredRecord extends NewRecord {
+export interface StoredRecord extends NewRecord {
   readonly modRevision: number;
 }
 
 type Header = [generation?: string, expiresAt?: number | null, name?: string];
 
+/** Concurrent requests of a session ask for nearly the same expiry, so one of their writes is enough. */
+const TOUCH_TOLERANCE_MS = 1_000;
+
 /** Returns a record, or `undefined` if it does not exist or has expired. */
-export async function readRecord(db: Namespace, name: string): Promise<StoredRecord | undefined> {
-  const entry = await db.outsideTransaction(() => db.get(storeKey(name)));
+export async function readRecord(keys: StoreKeyspace, name: string): Promise<StoredRecord | undefined> {
+  const entry = await keys.get(storeKey(name));
   return entry && decodeUnlessExpired(entry);
 }
 
 /** Yields the records that have not expired, all from one revision. */
-export async function* scanRecords(db: Namespace): AsyncGenerator<StoredRecord, void> {
-  const entries = db.scan({ prefix: '' })[Symbol.asyncIterator]();
-  for (;;) {
-    // A generator runs in the context of whoever resumes it, so each step must leave the transaction.
-    const next = await db.outsideTransaction(() => entries.next());
-    if (next.done === true) return;
-    const record = decodeUnlessExpired(next.value);
+export async function* scanRecords(keys: StoreKeyspace): AsyncGenerator<StoredRecord, void> {
+  for await (const entry of keys.scan()) {
+    const record = decodeUnlessExpired(entry);
     if (record !== undefined) yield record;
   }
 }
 
-/** Writes a record if `when` holds, and returns whether it did. An expired record is deleted instead. */
+/**
+ * Writes a record if `when` holds, and returns the revision of the write, or else `undefined`. An expired
+ * record is deleted instead.
+ */
 export async function writeRecord(
-  db: Namespace,
+  keys: StoreKeyspace,
   record: NewRecord,
   when: TxnCompare[] = [],
-): Promise<boolean> {
-  return (await db.outsideTransaction(() => db.txn({ when, do: [toStep(record)] }))).succeeded;
+): Promise<number | undefined> {
+  const { succeeded, revision } = await keys.write(storeKey(record.name), (db) =>
+    db.txn({ when, do: [toStep(record)] }),
+  );
+  return succeeded ? revision : undefined;
+}
+
+/** Gives a record a new expiry time, unless it does not exist or has expired. */
+export async function touchRecord(keys: StoreKeyspace, name: string, expiresAt: number): Promise<void> {
+  // A later write can replace a touch, but must not find a record that this call has ended.
+  if (isPast(expiresAt)) {
+    await keys.delete(storeKey(name));
+    return;
+  }
+  await keys.touch(storeKey(name), (entry, attempt) => {
+    const record = decodeUnlessExpired(entry);
+    if (record === undefined) return undefined;
+    const isExtended = attempt > 0 && (record.expiresAt ?? 0) > expiresAt - TOUCH_TOLERANCE_MS;
+    return isExtended ? undefined : toStep({ ...record, expiresAt });
+  });
+}
+
+/** Returns the conditions that a record exists, and was not deleted and created again after `revision`. */
+export function whenNotDeletedSince(name: string, revision: number): TxnCompare[] {
+  const key = storeKey(name);
+  return [
+    { key, operator: '>', createRevision: 0 },
+    { key, operator: '<', createRevision: revision + 1 },
+  ];
 }
 
 /**
@@ -71,11 +100,15 @@ export function whenGeneration(name: string, generation: string): TxnCompare[] {
   ];
 }
 
+function isPast(expiresAt: number): boolean {
+  // The negation also covers NaN, which an invalid date gives.
+  return !(expiresAt > Date.now());
+}
+
 function toStep({ name, value, generation = '', expiresAt }: NewRecord): TxnStep {
   const key = storeKey(name);
   const now = Date.now();
-  // The negation also covers NaN, which an invalid date gives.
-  if (expiresAt !== null && !(expiresAt > now)) return { delete: key };
+  if (expiresAt !== null && isPast(expiresAt)) return { delete: key };
   const ttlMs = expiresAt === null ? undefined : clampTtl(expiresAt - now);
   const header: Header = [generation, ttlMs === undefined ? null : now + ttlMs];
   if (key !== name) header.push(toWellFormed(name));

@@ -11,6 +11,7 @@ import { LIMITS } from './scripted-node.ts';
 import { StoreNode } from './store-node.ts';
 
 const TIMEOUT_MS = 3_000;
+const COUNTER = 'limits/any-in-60000ms/ada';
 const SESSION = { cookie: { originalMaxAge: null } };
 
 type Call = (db: Db) => Promise<unknown>;
@@ -31,7 +32,7 @@ async function behindBurst(call: Call): Promise<void> {
   const length = 12 * LIMITS.maxInFlight;
   await using store = await StoreNode.start();
   await using db = await connectWithSlowReads(store, (1.5 * TIMEOUT_MS) / length);
-  await db.put('limits/ada', '1');
+  await db.put(COUNTER, '1');
   await Promise.all([...Array.from({ length }, () => db.get('a')), call(db)]);
 }
 
@@ -51,7 +52,7 @@ test.for<[string, Call]>([
 test('RateLimitStore.decrement gives up behind a burst, and the request stays counted', async () => {
   await behindBurst(async (db) => {
     await new RateLimitStore(db).decrement('ada');
-    expect((await db.get('limits/ada'))?.text()).toBe('1');
+    expect((await db.get(COUNTER))?.text()).toBe('1');
   });
 });
 

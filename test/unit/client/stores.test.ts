@@ -27,4 +27,50 @@ describe.for([SessionStore, RateLimitStore, KeyvStore])('$name', (Store) => {
     expect(() => Reflect.construct(Store, [db, { prefix: 1 }])).toThrow(invalid('must be a string'));
     expect(() => Reflect.construct(Store, [db, { ttlMs: 0 }])).toThrow(invalid('ttlMs'));
   });
+
+  test('rejects a prefix that would also select the keys of the application', async () => {
+    await using db = await connect(UNUSED_URL, { lazy: true });
+    expect(() => new Store(db, { prefix: '' })).toThrow(invalid('"" does not'));
+    expect(() => new Store(db, { prefix: 'user' })).toThrow(invalid('"user" does not'));
+    expect(() => new Store(db.namespace('tenant-1'), { prefix: '' })).toThrow(invalid('"tenant-1" does not'));
+    expect(new Store(db.namespace('own:'), { prefix: '' })).toBeInstanceOf(Store);
+  });
+
+  test('rejects keys that a session store of the client would clear, in either order', async () => {
+    await using db = await connect(UNUSED_URL, { lazy: true });
+    const outer = (prefix: string) => new SessionStore(db, { prefix });
+    const inner = (prefix: string) => new Store(db.withTimeout(1_000).namespace(prefix));
+    outer('a/');
+    expect(() => inner('a/')).toThrow(invalid('overlap with those of a SessionStore under "a/"'));
+    inner('b/');
+    expect(() => outer('b/')).toThrow(invalid(`overlap with those of a ${Store.name}`));
+    expect(inner('b/')).toBeInstanceOf(Store);
+  });
+});
+
+test('a Keyv namespace cannot select the keys of another store', async () => {
+  await using db = await connect(UNUSED_URL, { lazy: true });
+  const values = new KeyvStore(db, { prefix: 'app/' });
+  expect(new SessionStore(db, { prefix: 'app/sessions/' })).toBeInstanceOf(SessionStore);
+  expect(() => Object.assign(values, { namespace: 'sessions' })).toThrow(invalid('overlap'));
+});
+
+test('two limiters share neither a store nor, without an explicit prefix, their settings', async () => {
+  await using db = await connect(UNUSED_URL, { lazy: true });
+  const settings = { windowMs: 1_000, limit: 5 };
+  const store = new RateLimitStore(db);
+  store.init(settings);
+  expect(() => store.init({ windowMs: 2_000 })).toThrow(invalid('already belongs to a limiter'));
+  expect(() => new RateLimitStore(db.withTimeout(1_000)).init(settings)).toThrow(invalid('already uses'));
+  for (const named of [1, 2].map(() => new RateLimitStore(db, { prefix: 'login/' }))) {
+    named.init(settings);
+    expect(named.prefix).toBe('login/5-in-1000ms/');
+  }
+});
+
+test('a KeyvStore rejects a value that it could not return', async () => {
+  await using db = await connect(UNUSED_URL, { lazy: true });
+  const store = new KeyvStore(db);
+  const bytes = Object(Uint8Array.of(255));
+  await expect(store.set('a', bytes)).rejects.toEqual(invalid('stores text'));
 });

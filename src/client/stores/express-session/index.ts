@@ -3,18 +3,29 @@
  * `express-session`.
  */
 // oxlint-disable typescript/no-misused-promises, promise/no-callback-in-promise -- methods offer both styles
-import { type SessionData, Store } from 'express-session';
+import { type Session, type SessionData, Store } from 'express-session';
 
 import { checkKeyTtl, checkNoUnknownFields } from '../../arguments/checked-options.ts';
-import { START_DEADLINE } from '../../arguments/start-deadline.ts';
 import type { Namespace } from '../../namespace.ts';
-import { type NewRecord, readRecord, scanRecords, whenGeneration, writeRecord } from '../records.ts';
-import { deleteKeys, storeKey, storeNamespace, withDeadline } from '../store-keys.ts';
+import { storeNamespace } from '../prefixes.ts';
+import {
+  type NewRecord,
+  readRecord,
+  type StoredRecord,
+  scanRecords,
+  touchRecord,
+  whenGeneration,
+  whenNotDeletedSince,
+  writeRecord,
+} from '../records.ts';
+import { storeKey } from '../store-keys.ts';
+import { StoreKeyspace } from '../store-keyspace.ts';
+import { holdResponse } from './hold-response.ts';
 
 /** The options of a {@link SessionStore}. */
 export interface SessionStoreOptions {
   /**
-   * The prefix of the session keys, including its separator. `clear` deletes all keys with this prefix.
+   * The prefix of the session keys, which must end with a separator. `clear` deletes all keys with this prefix.
    *
    * @defaultValue `'sessions/'`
    */
@@ -31,15 +42,20 @@ export interface SessionStoreOptions {
 /** Receives the error of a {@link SessionStore} call, or `null` and its result. */
 export type SessionCallback<Result = void> = (error: unknown, result?: Result) => void;
 
+/** The stored session that a session object was loaded from, or saved as. */
+interface Origin {
+  readonly key: string;
+  /** A revision at which the session existed, or the pending write that creates it. */
+  readonly revision: number | Promise<unknown>;
+}
+
 const DEFAULT_TTL_MS = 24 * 3_600_000;
-const MAX_TOUCH_ATTEMPTS = 8;
-/** Concurrent requests of a session ask for nearly the same expiry, so one of their writes is enough. */
-const TOUCH_TOLERANCE_MS = 1_000;
+const ANY_REVISION = Number.MAX_SAFE_INTEGER - 1;
 
 /**
  * A store for `express-session` and `@fastify/session`. Each session is one key, and expires with its cookie.
- * Every method returns a promise, and also accepts a callback. The client's `timeoutMs` is the deadline of
- * every call for a single session.
+ * Every method returns a promise, and also accepts a callback. Calls take effect in call order. The client's
+ * `timeoutMs` is the deadline of every call for a single session.
  *
  * @example
  * ```ts
@@ -47,7 +63,8 @@ const TOUCH_TOLERANCE_MS = 1_000;
  * ```
  */
 export class SessionStore extends Store {
-  readonly #sessions: Namespace;
+  readonly #sessions: StoreKeyspace;
+  readonly #origins = new WeakMap<object, Origin>();
   readonly #ttlMs: number;
 
   /**
@@ -55,13 +72,15 @@ export class SessionStore extends Store {
    *
    * @param db - A client, or a namespace of it. The store never closes the client.
    * @param options - The key prefix, and the TTL of sessions whose cookie does not expire.
-   * @throws `INVALID_ARGUMENT` if `db` is not a client, or an option is unknown or invalid.
+   * @throws `INVALID_ARGUMENT` if `db` is not a client, an option is unknown or invalid, or another store of
+   *   the client uses keys under the prefix.
    */
   constructor(db: Namespace, options: SessionStoreOptions = {}) {
     super();
     checkNoUnknownFields('the store options', options, ['prefix', 'ttlMs']);
-    this.#sessions = storeNamespace(db, options.prefix ?? 'sessions/');
     this.#ttlMs = checkKeyTtl(options.ttlMs ?? DEFAULT_TTL_MS);
+    const namespace = storeNamespace(db, options.prefix ?? 'sessions/');
+    this.#sessions = new StoreKeyspace(namespace, { store: 'SessionStore', hasDeadlines: true });
   }
 
   /**
@@ -72,13 +91,32 @@ export class SessionStore extends Store {
    */
   override get(id: string, done?: SessionCallback<SessionData | null>): Promise<SessionData | null> {
     return withCallback(done, async () => {
-      const record = await readRecord(withDeadline(this.#sessions), id);
-      return record === undefined ? null : toSession(record);
+      const record = await readRecord(this.#sessions, id);
+      return record === undefined ? null : this.#toSession(record);
     });
   }
 
   /**
+   * Creates the session of a request from stored data. `express-session` calls it.
+   *
+   * @param request - The request, whose `session` is replaced.
+   * @param data - The result of `get`.
+   */
+  override createSession(
+    request: Parameters<Store['createSession']>[0],
+    data: SessionData,
+  ): Session & SessionData {
+    const session = super.createSession(request, data);
+    const origin = this.#origins.get(data);
+    if (origin !== undefined) this.#origins.set(session, origin);
+    return session;
+  }
+
+  /**
    * Creates or replaces a session. If its cookie has already expired, the session is deleted instead.
+   *
+   * Has no effect if `session` was loaded from this store, or saved by `express-session`, and the stored
+   * session has since been destroyed or has expired. A slow request therefore cannot undo a logout.
    *
    * @param id - The session ID.
    * @param session - The session, which is stored as JSON.
@@ -86,7 +124,14 @@ export class SessionStore extends Store {
    */
   override set(id: string, session: SessionData, done?: SessionCallback): Promise<void> {
     return withCallback(done, async () => {
-      await writeRecord(withDeadline(this.#sessions), this.#toRecord(id, session));
+      const record = this.#toRecord(id, session);
+      const origin = this.#origins.get(session);
+      const release = holdResponse(session);
+      try {
+        await (origin?.key === storeKey(id) ? this.#replace(record, origin) : this.#create(record, session));
+      } finally {
+        release();
+      }
     });
   }
 
@@ -103,7 +148,7 @@ export class SessionStore extends Store {
     return withCallback(done, async () => {
       const record = this.#toRecord(id, session);
       const when = whenGeneration(id, generation);
-      if (await writeRecord(withDeadline(this.#sessions), record, when)) return;
+      if ((await writeRecord(this.#sessions, record, when)) !== undefined) return;
       throw Object.assign(new Error('the session no longer exists'), { code: 'ENOENT' });
     });
   }
@@ -118,17 +163,7 @@ export class SessionStore extends Store {
    */
   override touch(id: string, session: SessionData, done?: SessionCallback): Promise<void> {
     return withCallback(done, async () => {
-      const expiresAt = this.#expiryOf(session);
-      const remaining = this.#sessions[START_DEADLINE]();
-      // A conflicting write sets an expiry too. Giving up is therefore safe: the result is the same as if
-      // this touch had come just before that write.
-      for (let attempt = 0; attempt < MAX_TOUCH_ATTEMPTS; attempt += 1) {
-        const record = await readRecord(remaining(), id);
-        if (record === undefined) return;
-        if (attempt > 0 && (record.expiresAt ?? 0) > expiresAt - TOUCH_TOLERANCE_MS) return;
-        const unchanged = { key: storeKey(id), modRevision: record.modRevision };
-        if (await writeRecord(remaining(), { ...record, expiresAt }, [unchanged])) return;
-      }
+      await touchRecord(this.#sessions, id, this.#expiryOf(session));
     });
   }
 
@@ -140,7 +175,7 @@ export class SessionStore extends Store {
    */
   override destroy(id: string, done?: SessionCallback): Promise<void> {
     return withCallback(done, async () => {
-      await deleteKeys(withDeadline(this.#sessions), storeKey(id));
+      await this.#sessions.delete(storeKey(id));
     });
   }
 
@@ -151,7 +186,7 @@ export class SessionStore extends Store {
    */
   override clear(done?: SessionCallback): Promise<void> {
     return withCallback(done, async () => {
-      await deleteKeys(this.#sessions, { prefix: '' });
+      await this.#sessions.clear();
     });
   }
 
@@ -181,10 +216,42 @@ export class SessionStore extends Store {
   override all(
     done?: SessionCallback<(SessionData & { id: string })[]>,
   ): Promise<(SessionData & { id: string })[]> {
-    return withCallback(done, () => this.#list((record) => ({ ...toSession(record), id: record.name })));
+    return withCallback(done, () =>
+      this.#list((record) => Object.assign(this.#toSession(record), { id: record.name })),
+    );
   }
 
-  async #list<Item>(toItem: (record: NewRecord) => Item): Promise<Item[]> {
+  async #create(record: NewRecord, session: SessionData): Promise<void> {
+    const key = storeKey(record.name);
+    const writing = writeRecord(this.#sessions, record);
+    // The application may use an object of its own for any number of new sessions.
+    const isOfRequest = 'req' in session && 'id' in session && session.id === record.name;
+    if (isOfRequest) this.#origins.set(session, { key, revision: writing });
+    try {
+      const revision = await writing;
+      if (isOfRequest) this.#origins.set(session, { key, revision: revision ?? ANY_REVISION });
+    } catch (error) {
+      if (isOfRequest) this.#origins.delete(session);
+      throw error;
+    }
+  }
+
+  /** A logout leaves no tombstone, which a full store would reject. So the save checks for the session. */
+  async #replace(record: NewRecord, { revision }: Origin): Promise<void> {
+    const when = whenNotDeletedSince(record.name, typeof revision === 'number' ? revision : ANY_REVISION);
+    const written = await writeRecord(this.#sessions, record, when);
+    // If the session is missing because its first save has failed, this save must report that too.
+    if (written === undefined) await revision;
+  }
+
+  #toSession({ name, value, modRevision }: StoredRecord): SessionData {
+    // The cookie's `expires` is a string here, which the library converts to a Date.
+    const session: SessionData = JSON.parse(value);
+    this.#origins.set(session, { key: storeKey(name), revision: modRevision });
+    return session;
+  }
+
+  async #list<Item>(toItem: (record: StoredRecord) => Item): Promise<Item[]> {
     const items: Item[] = [];
     for await (const record of scanRecords(this.#sessions)) items.push(toItem(record));
     return items;
@@ -203,12 +270,6 @@ export class SessionStore extends Store {
     const expires = session?.cookie?.expires;
     return expires ? new Date(expires).getTime() : Date.now() + this.#ttlMs;
   }
-}
-
-function toSession(record: NewRecord): SessionData {
-  // The cookie's `expires` is a string here, which the library converts to a Date.
-  const session: SessionData = JSON.parse(record.value);
-  return session;
 }
 
 /**

@@ -1,13 +1,16 @@
 /** `quorate-kv/keyv`: a storage adapter for Keyv. */
+import { invalidArgumentError } from '../../../wire/errors.ts';
 import { checkNoUnknownFields } from '../../arguments/checked-options.ts';
 import type { Namespace } from '../../namespace.ts';
+import { storeNamespace } from '../prefixes.ts';
 import { readRecord, scanRecords, writeRecord } from '../records.ts';
-import { deleteKeys, storeKey, storeNamespace } from '../store-keys.ts';
+import { storeKey } from '../store-keys.ts';
+import { StoreKeyspace } from '../store-keyspace.ts';
 
 /** The options of a {@link KeyvStore}. */
 export interface KeyvStoreOptions {
   /**
-   * The prefix of the keys, including its separator. The name of the Keyv namespace and a slash follow it.
+   * The prefix of the keys, which must end with a separator. The Keyv namespace and a slash follow it.
    *
    * @defaultValue `'keyv/'`
    */
@@ -15,8 +18,8 @@ export interface KeyvStoreOptions {
 }
 
 /**
- * A storage adapter for Keyv, which serializes the values. Keyv stores its namespace in the adapter, so each
- * Keyv instance needs an adapter of its own.
+ * A storage adapter for Keyv, which serializes the values. Its calls take effect in call order. Keyv stores
+ * its namespace in the adapter, so passing an adapter to a second Keyv instance throws `INVALID_ARGUMENT`.
  *
  * @example
  * ```ts
@@ -26,13 +29,13 @@ export interface KeyvStoreOptions {
 export class KeyvStore {
   /** Keyv offers `iterator()` only if the adapter names a dialect that Keyv knows. */
   opts = { dialect: 'redis' };
-  /**
-   * The namespace of the Keyv instance, which sets this property. Keyv 6 does so only if the adapter also has
-   * `has`, `hasMany`, `setMany` and `deleteMany`.
-   */
-  namespace?: string | undefined;
   readonly #root: Namespace;
+  #namespace: string | undefined;
+  #keys: StoreKeyspace;
+  #hasKeyv = false;
   #isKeyv6 = false;
+  /** Keyv 4 and 5 look for `on` before they assign their namespace, but not when it is changed later. */
+  #isKeyvAttaching = false;
 
   /**
    * Creates an adapter. Sends no request.
@@ -44,22 +47,31 @@ export class KeyvStore {
   constructor(db: Namespace, options: KeyvStoreOptions = {}) {
     checkNoUnknownFields('the store options', options, ['prefix']);
     this.#root = storeNamespace(db, options.prefix ?? 'keyv/');
+    this.#keys = this.#keysOf(undefined);
   }
 
   /**
-   * The keys of the Keyv namespace. The prefix that Keyv adds to a key cannot separate namespaces:
-   * `useKeyPrefix` turns it off, and `a:` also matches the keys of the namespace `a:b`.
+   * The namespace of the Keyv instance, which sets this property. Keyv 6 does so only if the adapter also has
+   * `has`, `hasMany`, `setMany` and `deleteMany`.
    */
-  get #keys(): Namespace {
-    return this.#root.namespace(`${encodeURIComponent(this.namespace ? storeKey(this.namespace) : '')}/`);
+  get namespace(): string | undefined {
+    return this.#namespace;
+  }
+
+  set namespace(namespace: string | undefined) {
+    if (this.#isKeyvAttaching) this.#attachKeyv();
+    if (namespace === this.#namespace) return;
+    this.#keys = this.#keysOf(namespace);
+    this.#namespace = namespace;
   }
 
   /**
    * Declares no capabilities, so that every version of Keyv passes TTLs instead of expiry times. Only Keyv 6
-   * reads this property, which tells the adapter what `deleteMany` must return.
+   * reads this property, once for each instance. That tells the adapter what `deleteMany` must return.
    */
   get capabilities(): undefined {
     this.#isKeyv6 = true;
+    this.#attachKeyv();
     return undefined;
   }
 
@@ -67,8 +79,30 @@ export class KeyvStore {
    * Ignores a listener. Keyv requires this method, but the adapter reports errors by rejecting the failed
    * call.
    */
-  on(): this {
-    return this;
+  get on(): () => this {
+    this.#isKeyvAttaching = !this.#isKeyv6;
+    return () => this;
+  }
+
+  /** Calls do not say which Keyv instance has made them, so an adapter can serve only one. */
+  #attachKeyv(): void {
+    this.#isKeyvAttaching = false;
+    if (this.#hasKeyv) {
+      throw invalidArgumentError(
+        'this KeyvStore already belongs to a Keyv instance, whose keys a second one would read and clear',
+        'pass a new KeyvStore(db) to each Keyv instance',
+      );
+    }
+    this.#hasKeyv = true;
+  }
+
+  /**
+   * Returns the keys of a Keyv namespace. The prefix that Keyv adds to a key cannot separate namespaces:
+   * `useKeyPrefix` turns it off, and `a:` also matches the keys of the namespace `a:b`.
+   */
+  #keysOf(namespace: string | undefined): StoreKeyspace {
+    const keys = this.#root.namespace(`${encodeURIComponent(namespace ? storeKey(namespace) : '')}/`);
+    return new StoreKeyspace(keys, { store: 'KeyvStore', hasDeadlines: false });
   }
 
   /**
@@ -119,8 +153,15 @@ export class KeyvStore {
    *   and by default, the key does not expire.
    */
   async set(key: string, value: string, ttlMs?: number | string): Promise<boolean> {
+    if (typeof value !== 'string') {
+      throw invalidArgumentError(
+        `a KeyvStore stores text, but Keyv has passed a value of the type ${typeof value}`,
+        "use Keyv's default serialization, or one that returns a string",
+      );
+    }
     const expiresAt = Number(ttlMs) ? Date.now() + Number(ttlMs) : null;
-    return await writeRecord(this.#keys, { name: key, value, expiresAt });
+    await writeRecord(this.#keys, { name: key, value, expiresAt });
+    return true;
   }
 
   /**
@@ -142,7 +183,7 @@ export class KeyvStore {
    * @param key - The key, as Keyv passes it.
    */
   async delete(key: string): Promise<boolean> {
-    return await deleteKeys(this.#keys, storeKey(key));
+    return await this.#keys.delete(storeKey(key));
   }
 
   /**
@@ -159,7 +200,7 @@ export class KeyvStore {
 
   /** Deletes all keys of the Keyv namespace. */
   async clear(): Promise<void> {
-    await deleteKeys(this.#keys, { prefix: '' });
+    await this.#keys.clear();
   }
 
   /** Yields each key of the Keyv namespace with its serialized value, all from one revision. */
