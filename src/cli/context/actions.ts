@@ -4,6 +4,8 @@ import path from 'node:path';
 
 import { shellQuote } from '../../base/printable.ts';
 import { contextsPath } from '../../client/contexts.ts';
+import { findMisleadingText } from '../../wire/bytes/misleading-text.ts';
+import { trimFileValue } from '../../wire/bytes/trim-file-value.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
 import {
   credentialsFromUrl,
@@ -33,6 +35,9 @@ export async function setContext(
   const conflict = unset.find((flag) => (flag === 'access-token' ? 'accessToken' : flag) in given);
   if (conflict !== undefined) throw invalidArgumentError(`--${conflict} conflicts with --unset ${conflict}`);
   const accessToken = await readSecret(io, '--access-token', given.accessToken);
+  // No token has such characters. A password is not checked, because an earlier version may have stored them.
+  const problem = findMisleadingText(trimFileValue(accessToken ?? ''));
+  if (problem !== null) throw invalidArgumentError(`the access token ${problem}`);
   const urlUser = accessToken === undefined ? credentialsFromUrl(given.endpoints ?? '') : undefined;
   const user = await readSecret(io, '--user', given.user ?? urlUser);
   if (user !== undefined && /^:|^[^:]*:$/u.test(user)) {

@@ -91,6 +91,7 @@ test('a token and a variable may end with a line break', async () => {
 test.each([
   ['access password me --print', 'pé\n', 'is not UTF-8'],
   ['access password me --print', 'one\ntwo\n', 'multiple lines'],
+  ['context set a --endpoints a:1 --access-token -', 'token \n', 'the access token ends with whitespace'],
   ['access check -', 'user me read é\n', 'is not UTF-8'],
   ['config print --config -', '{"data":"é"}', 'UTF-8'],
 ])('%s rejects %j in Latin-1', async (line, text, problem) => {

@@ -184,8 +184,8 @@ function matchesPrivateKey(certificate: X509Certificate, key: string, file: stri
 
 function rejectMangledPem(text: string, file: string): void {
   const problem = findMangledPem(text);
-  if (problem !== null)
-    throw errorWithHint('RESOURCE_UNAVAILABLE', `${file} ${problem}`, 'save it as plain PEM');
+  if (problem === null) return;
+  throw errorWithHint('RESOURCE_UNAVAILABLE', `${file} ${problem}`, 'save it as plain PEM');
 }
 
 function unusableFileError(file: string, what: string, cause?: unknown): QuorateError {
