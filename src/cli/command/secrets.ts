@@ -12,7 +12,7 @@ const SECRET_PLACEHOLDER = /\b(?:VALUE|TOKEN|PASSWORD)\b/u;
 const MASK = '***';
 
 /** A short word, or a number with a unit: a mistyped command, choice or quantity, unlike a token or a key. */
-const PLAIN_WORD = /^(?=.{0,20}$)(?:[A-Z]?[a-z-]*|[A-Z]+|[-+]?(?:\d[\d.,_ ]*[a-zA-Z]*){1,2})$/u;
+const PLAIN_WORD = /^(?=.{0,20}$)(?:[A-Z]?[a-z-]*|[A-Z]+|[-+]?(?:\d[\d.,:_ -]*[a-zA-Z]*){1,2})$/u;
 const OPTION_NAME = /^(?:-[a-zA-Z]|--[a-z][a-zA-Z-]{0,60})$/u;
 
 /** Whether an error may quote a word that is no valid command or value. */
