@@ -16,6 +16,7 @@ import { suggestNames } from './suggestions.ts';
 const HELP_WIDTH = 100;
 const MAX_HELP_WIDTH = 110;
 
+const PATH_HINT = 'pass a path instead';
 const NOT_SHOWN = '(not shown, because it may be a secret)';
 /** Commander's message for the invalid value of an option or an argument. */
 const INVALID_VALUE = /^(error: (?:option '[^']*' argument|command-argument value)) '(.*)'( is invalid.*)/su;
@@ -100,23 +101,22 @@ function didYouMean(names: readonly string[]): string | null {
 
 /** Rejects the contents of a file in place of its path, before anything can print or store that path. */
 function rejectFileContents(command: Command): void {
-  const reject = (name: string | undefined, what: string): never => {
-    throw invalidArgumentError(`${name} does not accept ${what}`, 'pass a path instead');
-  };
-  const checkPath = (name: string | undefined, placeholder: string, text: string): void => {
-    if (!/\b(?:FILE|DIR|CERTIFICATE)\b/u.test(placeholder)) return;
-    if (isPemText(text) || /^\s*\{\s*"|\n./u.test(text)) reject(name, 'the contents of a file');
-  };
   for (const option of command.options) {
     const value: unknown = command.getOptionValue(option.attributeName());
     if (typeof value !== 'string') continue;
-    if (isPemText(value)) reject(option.long, 'PEM text');
+    if (isPemText(value)) throw invalidArgumentError(`${option.long} does not accept PEM text`, PATH_HINT);
     checkPath(option.long, option.flags, value);
   }
   for (const [index, word] of command.args.entries()) {
     const name = argumentAt(command, index)?.name() ?? '';
     checkPath(name, name, word);
   }
+}
+
+function checkPath(name: string | undefined, placeholder: string, text: string): void {
+  const isContents = isPemText(text) || /^\s*\{\s*"|\n./u.test(text);
+  if (!isContents || !/\b(?:FILE|DIR|CERTIFICATE)\b/u.test(placeholder)) return;
+  throw invalidArgumentError(`${name} does not accept the contents of a file`, PATH_HINT);
 }
 
 /** Creates a program without commands. Those that are added to it inherit its checks and configuration. */

@@ -99,9 +99,15 @@ function parseContexts(bytes: Uint8Array): Contexts {
   if (result.success) return { current: result.output.current, contexts: result.output.contexts };
   const [{ path = [], message }] = result.issues;
   const [top, name, field] = path.map(({ key }) => String(key));
-  if (name === undefined)
-    throw new Error(`${top === undefined ? 'the file' : describeField(top)} ${message}`);
-  throw new Error(`${field === undefined ? '' : `${describeField(field)} of `}context "${name}" ${message}`);
+  const subject =
+    name === undefined
+      ? describePart(top, 'the file')
+      : `${describePart(field, 'the value')} of context "${name}"`;
+  throw new Error(`${subject} ${message}`);
+}
+
+function describePart(field: string | undefined, whole: string): string {
+  return field === undefined ? whole : describeField(field);
 }
 
 function invalidFile(file: string, why: string, hint: string): QuorateError {

@@ -40,8 +40,8 @@ test('a command runs while its lock is held, knows its token, and determines the
 test('export, delete --all and import keep jobs, schedules and held locks', async () => {
   await withCluster(async (db, at) => {
     await db.put('config/color', 'blue');
-    await using _lock = await db.lock('nightly');
-    await using _leader = await db.election('primary').campaign('me');
+    await using lock = await db.lock('nightly');
+    await using leader = await db.election('primary').campaign('me');
     const queue = db.queue('mails');
     const { id } = await queue.push('hello');
     await queue.schedule('yearly', { cron: '0 0 1 1 *', timezone: 'UTC' }, 'a');
@@ -51,6 +51,7 @@ test('export, delete --all and import keep jobs, schedules and held locks', asyn
     expect(await quorate(['import', '-', ...at], { input })).toMatchObject({ code: 0, out: '1\n' });
     expect(await waiting(db)).toBe(internal);
     expect(await queue.get(id)).toMatchObject({ id });
+    expect([lock.lost.aborted, leader.lost.aborted]).toEqual([false, false]);
   });
 });
 

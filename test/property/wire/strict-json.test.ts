@@ -15,9 +15,9 @@ function attempt(parse: (text: string) => unknown, text: string): { value?: unkn
   }
 }
 
-test('valid and edited JSON is read or rejected as by JSON.parse', () => {
+test('valid and edited JSON is read or rejected as by JSON.parse', async () => {
   const insertion = fc.constantFrom('', ...'{}[]",:\\ \n0.-e'.split(''));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.jsonValue(), fc.nat(), fc.nat(2), insertion, (json, position, removed, inserted) => {
       const valid = JSON.stringify(json, null, position % 2);
       const at = position % valid.length;
@@ -26,7 +26,7 @@ test('valid and edited JSON is read or rejected as by JSON.parse', () => {
       const { value, error } = attempt(parseStrictJson, text);
       if ('error' in expected) expect(error).toBeInstanceOf(JsonError);
       else if (error === undefined) expect(value).toEqual(expected.value);
-      else expect(String(error)).toMatch(STRICTER);
+      else expect(error).toHaveProperty('message', expect.stringMatching(STRICTER));
     }),
     { numRuns: runs(2_000) },
   );

@@ -40,7 +40,7 @@ test('txn accepts a fence in the same text form as --fence', async () => {
   expect(await txn('~lock/jobs#0000000000000001')).toMatch(/^4 error\[FENCED\]/);
   // This is the value if $QUORATE_FENCE is not set.
   expect(await txn('')).toMatch(
-    /^2 error\[INVALID_ARGUMENT\]: invalid fence "": it must be the sequential key of a lock/,
+    /^2 error\[INVALID_ARGUMENT\]: invalid transaction: line 1, column 39: invalid fence "": it must be the sequential key of a lock/,
   );
 });
 

@@ -74,10 +74,12 @@ test.each([
   expect({ code, revision: store.revision }).toEqual({ code: 2, revision: 1 });
 });
 
+function nested(depth: number): string {
+  return `${'{"do":[{"txn":'.repeat(depth - 1)}{"do":[]}${'}]}'.repeat(depth - 1)}`;
+}
+
 test('txn reads the deepest transaction that a node accepts, and rejects one nested 100,000 deep', async () => {
   await using store = await StoreNode.start();
-  const nested = (depth: number): string =>
-    `${'{"do":[{"txn":'.repeat(depth - 1)}{"do":[]}${'}]}'.repeat(depth - 1)}`;
   expect(await quorate(store, 'txn', nested(MAX_TXN_DEPTH))).toMatchObject({ code: 0, err: '' });
   expect((await quorate(store, 'txn', nested(100_000))).err).toMatch(
     /^error\[INVALID_ARGUMENT\]: invalid transaction: line 1, column \d+: nesting exceeds 512 levels\n$/u,
