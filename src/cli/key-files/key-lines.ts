@@ -12,6 +12,7 @@
 import { createReadStream } from 'node:fs';
 
 import { bytesToJson, fromBase64Json } from '../../wire/bytes/json-bytes.ts';
+import { JsonError, parseStrictJson } from '../../wire/bytes/strict-json.ts';
 import { decodeTextFile, encodingOf, type TextEncoding } from '../../wire/bytes/text-file.ts';
 import { MAX_TTL_MS } from '../../wire/defaults.ts';
 import { errorWithHint, invalidArgumentError, QuorateError, wrapError } from '../../wire/errors.ts';
@@ -87,7 +88,7 @@ export async function* readKeyLines(
         assertFormat(fields['format'], name);
         if (state === 'in-export') throw new Error('the preceding export is truncated');
         state = 'in-export';
-      } else if (fields['end'] === true) {
+      } else if (fields['end'] === true && !('key' in fields)) {
         if (state !== 'in-export') throw new Error('end marker without an export header');
         state = 'keys';
       } else {
@@ -100,6 +101,10 @@ export async function* readKeyLines(
       if (QuorateError.is(cause) && cause.code === 'FORMAT_UNSUPPORTED') throw cause;
       if (state === 'empty') rejectWrongFileKind(head, name, { kind: 'keys', code: 'INVALID_ARGUMENT' });
       const details = state === 'empty' ? { hint: FORMAT_HINT } : {};
+      if (cause instanceof JsonError) {
+        const message = `line ${number}, column ${cause.column}: ${cause.problem}`;
+        throw new QuorateError('INVALID_ARGUMENT', message, { details });
+      }
       throw wrapError('INVALID_ARGUMENT', `line ${number}`, cause, { details });
     }
   }
@@ -155,7 +160,7 @@ function parseObject(bytes: Uint8Array, encoding: TextEncoding): Readonly<Record
   if (text === undefined) throw new Error(`invalid ${encoding.toUpperCase()}; ${ENCODING_HINT}`);
   if (text === '') return null;
   if (!text.startsWith('{')) throw new Error('expected a JSON object such as {"key": "a", "value": "b"}');
-  return JSON.parse(text);
+  return Object(parseStrictJson(text));
 }
 
 function toKeyLine(fields: Readonly<Record<string, unknown>>): KeyLine {

@@ -212,7 +212,10 @@ describe('export and import', () => {
   });
 
   test.each([
-    ['line 101: ', '{"key":"a"'],
+    ['line 101, column 11: expected a comma', '{"key":"a"'],
+    ['line 101, column 20: expected a value', '{"key":"a","value":hunter2}'],
+    ['the field "key" appears twice', '{"key":"a","value":"1","key":"b","value":"2"}'],
+    ['unknown field "end"', '{"format":"quorate-keys-1"}\n{"key":"a","value":"","end":true}'],
     ['valid base64', '{"key":"a","value":{"b64":"!"}}'],
     ['unknown field "ttl"', '{"key":"a","value":"","ttl":1}'],
     ['remainingMs must be', '{"key":"a","value":"","remainingMs":-1}'],
