@@ -138,7 +138,9 @@ export class Engine {
     return this.#requests.openCount;
   }
 
-  get queues(): Readonly<Pick<SendQueues, 'admits' | 'arrivals' | 'progress' | 'hasBacklog' | 'holdWrites'>> {
+  get queues(): Readonly<
+    Pick<SendQueues, 'admits' | 'arrivals' | 'progress' | 'hasBacklog' | 'holdWrites' | 'waitsForSpace'>
+  > {
     return this.#requests.waiting;
   }
 

@@ -119,11 +119,13 @@ export async function transact<In, Out, Result>(
       if (run !== null) {
         const { result, txn, keys } = run;
         if (txn === null) return { result, revision: run.revision };
+        const onlyDeletes = txn.do.flat().every(({ type }) => type === 'delete');
         // A commit now would make the call that has the turn conflict. A call that has read nothing needs no
-        // second run.
-        const yields = !isLast && keys.reads.size + keys.ranges.length > 0 && turn.mustWait(keys);
+        // second run. In a full store, only calls that delete take turns.
+        const mayYield = !isLast && keys.reads.size + keys.ranges.length > 0;
+        const yields = mayYield && turn.mustWait(keys) && (onlyDeletes || !turn.isStoreFull);
         if (!yields) {
-          const revision = await commit(txn);
+          const revision = await (onlyDeletes ? commit(txn) : turn.store(() => commit(txn)));
           if (revision !== null) {
             turn.reportCommit();
             return { result, revision };

@@ -32,6 +32,7 @@ export interface ReadWriteSet {
  */
 const EXCLUSIVE_MS = 10;
 const MAX_RUN_MS = 1_000;
+const SPACE_CHECK_MS = 100;
 /** About as many requests as the client sends at a time. */
 const GROUP_CALLS = 1_000;
 
@@ -111,6 +112,10 @@ export class TransactionTurn {
     return table.group.start;
   }
 
+  get isStoreFull(): boolean {
+    return this.#calls.driver.waitsForSpace;
+  }
+
   /** Whether another call has the turn for these keys. */
   mustWait(keys: ReadWriteSet): boolean {
     return this.#state.is === 'none' && this.#blockerOf(keys) !== null;
@@ -153,6 +158,25 @@ export class TransactionTurn {
     }
   }
 
+  /**
+   * Sends a commit that stores data. If the store is full, the call gives up its turn, so that calls that only
+   * delete can proceed.
+   */
+  async store<T>(commit: () => Promise<T>): Promise<T> {
+    let cancel: (() => void) | undefined;
+    const checkSpace = (): void => {
+      if (this.#state.is !== 'held') return;
+      if (this.isStoreFull) this.#giveUp();
+      else cancel = this.#calls.driver.schedule(SPACE_CHECK_MS, checkSpace);
+    };
+    checkSpace();
+    try {
+      return await commit();
+    } finally {
+      cancel?.();
+    }
+  }
+
   /** Tells the waiting calls that this one has committed. */
   reportCommit(): void {
     const own = this.#state;
@@ -162,12 +186,16 @@ export class TransactionTurn {
     }
   }
 
-  /** Gives up the turn, or the wait for it. */
   end(): void {
     this.#table.openCalls -= 1;
+    this.#giveUp();
+  }
+
+  /** Gives up the turn, or the wait for it. */
+  #giveUp(): void {
     this.#unlist();
     this.#state = { is: 'none' };
-    this.#blockOnlyBefore(0);
+    this.#blockOnlyBefore(Infinity);
   }
 
   #blockOnlyBefore(time: number): void {

@@ -146,6 +146,10 @@ export class EngineDriver {
     return () => queues.hasBacklog(arrivals);
   }
 
+  get waitsForSpace(): boolean {
+    return this.#engine.queues.waitsForSpace;
+  }
+
   get transactScope(): TransactScope | undefined {
     return this.#platform.transactScope;
   }

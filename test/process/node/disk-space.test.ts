@@ -90,6 +90,49 @@ testOverTrials(
   },
 );
 
+test('calls that wait for space delay neither deletes nor releases', async () => {
+  await using disks = await ClusterOnDisks.start('--disk-reserve-bytes', String(RESERVE));
+  const { cluster } = disks;
+  const [db, other] = await Promise.all([cluster.connect(), cluster.connect()]);
+  for (const key of ['plain', 'checked']) await db.put(key, 'to be deleted');
+  const held = await db.lock('held');
+  const stop = new AbortController();
+  const patient = { timeoutMs: MINUTE_MS, signal: stop.signal };
+  // The first attempt conflicts, so the second has the turn for its keys when the store fills up.
+  const isFull = Promise.withResolvers<void>();
+  let attempts = 0;
+  const waiting: Promise<unknown>[] = [
+    db.transact(async (tx) => {
+      attempts += 1;
+      await tx.get('checked');
+      tx.put('copy', 'new');
+      if (attempts === 1) return void (await other.put('checked', 'changed'));
+      for (const node of cluster.nodes) await disks.diskOf(node).leaveFree(SHORT);
+      await rejectsPuts(cluster, other);
+      isFull.resolve();
+    }, patient),
+  ];
+  await isFull.promise;
+  for (let count = 0; count < 2_000; count += 1)
+    waiting.push(db.withLock(`waits/${count}`, () => {}, patient));
+  const ended = Promise.allSettled(waiting);
+  await waitFor(
+    'the leases of the locks',
+    async () =>
+      ((await cluster.status(await cluster.leader())).tables?.leases.count ?? 0) > 2_000 || undefined,
+  );
+
+  await deletes(db, 'plain');
+  await held.release();
+  expect(await db.count({ prefix: '~lock/' })).toBe(0);
+  await db.transact(async (tx) => {
+    if ((await tx.get('checked')) !== undefined) tx.delete('checked');
+  });
+  expect(await db.get('checked')).toBeUndefined();
+  stop.abort();
+  await ended;
+});
+
 test('deleting data frees disk space, also if that data has filled the disks', async () => {
   await using disks = await ClusterOnDisks.start('--disk-reserve-bytes', String(RESERVE));
   const { cluster } = disks;

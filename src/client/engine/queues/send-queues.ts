@@ -15,7 +15,7 @@ import { MAX_WAITING_BYTES, maxQueueWaitMs, WAITING_OVERHEAD_BYTES } from '../ru
 import { needsSequenceNumber } from '../sessions/session-writes.ts';
 import { DELAYED, QUEUED } from '../state/node-connection.ts';
 import type { PendingRequests } from '../state/pending-requests.ts';
-import { type PendingRequest, retryReserveOf } from '../state/request.ts';
+import { type PendingRequest, retryReserveOf, waitsForSpace } from '../state/request.ts';
 import { REVISION_READ } from '../state/rollback-detector.ts';
 import { QueueProgress } from './queue-progress.ts';
 import { QueueWaitEstimator } from './queue-wait-estimator.ts';
@@ -83,6 +83,11 @@ export class SendQueues {
   /** Whether any queued write is waiting for a session to open or for a free sequence number. */
   get needsSession(): boolean {
     return this.#unnumberedLane.size > 0;
+  }
+
+  /** Whether a write waits to be retried because the store is full. */
+  get waitsForSpace(): boolean {
+    return this.#awaitingSpareToken.size > 0 || Iterator.from(this.#delayed).some(waitsForSpace);
   }
 
   /** Returns when the budget has a token for a request that awaits one. */
