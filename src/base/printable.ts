@@ -55,10 +55,10 @@ export function shellQuote(text: string): string {
   return `$'${text.replaceAll(/['\\]/gu, '\\$&').replace(CONTROL_CHARACTERS, toOctalBytes)}'`;
 }
 
+/** Returns the character's UTF-8 bytes, as in `\033`. */
 function toOctalBytes(character: string): string {
-  const toOctal = (_: string, byte: string): string =>
-    `\\${Number.parseInt(byte, 16).toString(8).padStart(3, '0')}`;
-  return encodeURIComponent(character).replaceAll(/%(..)/gu, toOctal);
+  const bytes = encodeURIComponent(character).split('%').slice(1);
+  return bytes.map((byte) => `\\${Number.parseInt(byte, 16).toString(8).padStart(3, '0')}`).join('');
 }
 
 const NAMED: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' };

@@ -52,11 +52,13 @@ const COMMAND_ARGUMENT =
 const SAFE_ARGUMENT =
   /^(?:(?:run\.settings\.)?id|ids\b.*|nodeId|initialMember|replica|stopped|operation|other|how)$/u;
 
+function unquoted(text: string): readonly string[] {
+  return [...text.matchAll(COMMAND_ARGUMENT)].flatMap(([command, argument = '']) =>
+    SAFE_ARGUMENT.test(argument) ? [] : [command],
+  );
+}
+
 test("suggested commands quote users' text", () => {
-  const unquoted = (text: string): readonly string[] =>
-    [...text.matchAll(COMMAND_ARGUMENT)].flatMap(([command, argument = '']) =>
-      SAFE_ARGUMENT.test(argument) ? [] : [command],
-    );
   expect(codeFiles('src').flatMap(({ text }) => unquoted(text))).toEqual([]);
   expect(unquoted(`quorate locks --name '\${name}' shows the holder`)).toHaveLength(1);
 });

@@ -64,9 +64,9 @@ function addLeases(step: Operation | TxnStep, parts: ScopePart[]): void {
   }
 }
 
-function union(parts: ScopePart[]): readonly ScopePart[] {
+function union(parts: readonly ScopePart[]): readonly ScopePart[] {
   const merged: ScopePart[] = [];
-  for (const part of parts.sort((one, other) => (one.start < other.start ? -1 : 1))) {
+  for (const part of parts.toSorted((one, other) => (one.start < other.start ? -1 : 1))) {
     const last = merged.at(-1);
     if (last === undefined || last.end < part.start) {
       if (part.start < part.end) merged.push(part);

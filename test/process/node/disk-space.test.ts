@@ -106,15 +106,19 @@ test('calls that wait for space delay neither deletes nor releases', async () =>
       attempts += 1;
       await tx.get('checked');
       tx.put('copy', 'new');
-      if (attempts === 1) return void (await other.put('checked', 'changed'));
+      if (attempts === 1) {
+        await other.put('checked', 'changed');
+        return;
+      }
       for (const node of cluster.nodes) await disks.diskOf(node).leaveFree(SHORT);
       await rejectsPuts(cluster, other);
       isFull.resolve();
     }, patient),
   ];
   await isFull.promise;
-  for (let count = 0; count < 2_000; count += 1)
+  for (let count = 0; count < 2_000; count += 1) {
     waiting.push(db.withLock(`waits/${count}`, () => {}, patient));
+  }
   const ended = Promise.allSettled(waiting);
   await waitFor(
     'the leases of the locks',

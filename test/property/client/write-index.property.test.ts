@@ -8,7 +8,7 @@ import {
 } from '../../../src/client/engine/state/write-index.ts';
 import type { ScopePart } from '../../../src/wire/operations/write-scope.ts';
 
-const KEYS = [...'abcdefghij'];
+const KEYS = 'abcdefghij'.split('');
 const BOUNDS = [...KEYS, 'k'];
 
 /** Sorted, disjoint ranges. */
@@ -25,8 +25,8 @@ function covers(parts: readonly ScopePart[], key: string): boolean {
 }
 
 // Guarantees: WRITE-5
-test('the previous writes are the newest earlier pending write of each key, whichever writes are removed', () => {
-  fc.assert(
+test('the previous writes are the newest earlier pending write of each key, whichever writes are removed', async () => {
+  await fc.assert(
     fc.property(steps, (run) => {
       const index = new WriteIndex<number>();
       const pending: { id: number; parts: readonly ScopePart[]; entry: IndexedWrite<number> }[] = [];
@@ -39,10 +39,13 @@ test('the previous writes are the newest earlier pending write of each key, whic
         expect(previousWrites(write.entry)).toEqual([...new Set(expected)]);
       };
       for (const [id, step] of run.entries()) {
-        if ('check' in step) check(step.check % pending.length);
-        else if ('remove' in step)
+        if ('check' in step) {
+          check(step.check % pending.length);
+        } else if ('remove' in step) {
           for (const { entry } of pending.splice(step.remove % pending.length, 1)) index.remove(entry);
-        else pending.push({ id, parts: step, entry: index.add(id, step) });
+        } else {
+          pending.push({ id, parts: step, entry: index.add(id, step) });
+        }
       }
       for (const at of pending.keys()) check(at);
     }),

@@ -296,8 +296,9 @@ describe('in a full store', () => {
         .framesTo(address)
         .flat()
         .filter((message) => message.type === 'write');
-      if (writes.length > 0)
+      if (writes.length > 0) {
         fixture.receive(address, ...writes.map(({ id }) => failedResponse(id, 'NO_SPACE')));
+      }
       return writes.length > 0;
     };
     for (let count = 0; count < 3_000; count += 1) {

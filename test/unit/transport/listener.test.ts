@@ -488,7 +488,7 @@ test('a message may arrive in fragments of 16 KiB, whose headers do not count as
     maxFrameBytes,
     onConnection(socket) {
       socket.on('unfinished', (bytes) => void (unfinishedBytes = bytes));
-      socket.on('message', (data) => void received.push((data as Buffer).length));
+      socket.on('message', (data) => void received.push(Buffer.isBuffer(data) ? data.length : 0));
     },
   });
   const socket = dial(port);
