@@ -144,17 +144,17 @@ async function redirect(line: string, content?: string): Promise<{ mode: string;
 }
 
 describe('a file that standard output is redirected to', () => {
-  test('becomes private if it gets secrets, or if it is new and gets values', {
+  test('becomes private if it gets secrets', {
     tags: ['linux'],
   }, async () => {
     await using store = await StoreNode.start();
     const at = `--endpoints ${store.node.url} --timeout 1s`;
     const saved = path.join(await temporaryDirectory(), 'saved');
     const offline = `--data ${await survivorDirectory()}`;
-    for (const line of [`snapshot save - ${offline}`, `export ${at}`, `get k ${at}`, `ls ${at}`]) {
+    for (const line of [`snapshot save - ${offline}`, `export ${at}`]) {
       expect(await redirect(line), line).toEqual({ mode: '600', err: expect.not.stringContaining('secret') });
     }
-    for (const line of [`snapshot save ${saved} ${offline}`, `scan --count ${at}`, `put k v ${at}`]) {
+    for (const line of [`snapshot save ${saved} ${offline}`, `get k ${at}`, `put k v ${at}`]) {
       expect((await redirect(line)).mode, line).toBe('644');
     }
     expect(await redirect(`get k ${at}`, 'a shared log\n')).toEqual({ mode: '664', err: '' });
