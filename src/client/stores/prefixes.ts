@@ -29,12 +29,16 @@ export function storeNamespace(db: Namespace, prefix: string): Namespace {
       'pass the result of await connect()',
     );
   }
-  const namespace = db.namespace(prefix).withCodec(IDENTITY_CODEC);
+  return db.namespace(prefix).withCodec(IDENTITY_CODEC);
+}
+
+/** Throws if the namespace may contain other keys than those of its store, as `sess` contains `session-ttl`. */
+export function checkClearable(namespace: Namespace): void {
   const { prefixText } = namespace[VIEW_PROPERTY];
-  if (FINAL_SEPARATOR.test(prefixText)) return namespace;
+  if (FINAL_SEPARATOR.test(prefixText)) return;
   throw invalidArgumentError(
-    `the prefix of a store must end with a separator, and ${describeValue(prefixText)} does not`,
-    'end it with "/" or ":", so that clearing the store deletes no other keys',
+    `clearing the store could delete other keys, because its prefix ${describeValue(prefixText)} does not end with a separator`,
+    'end the prefix with "/" or ":", or delete its keys with the client',
   );
 }
 

@@ -11,7 +11,7 @@ import { START_DEADLINE } from '../arguments/start-deadline.ts';
 import type { TxnStep } from '../keyspace/txn-types.ts';
 import type { Namespace } from '../namespace.ts';
 import { type Access, CallOrder, type Turn } from './call-order.ts';
-import { claimPrefix, type PrefixOwner } from './prefixes.ts';
+import { checkClearable, claimPrefix, type PrefixOwner } from './prefixes.ts';
 
 /** Returns the view for the next request of a call, with the time that the call has left. */
 type Remaining = () => Namespace;
@@ -84,6 +84,7 @@ export class StoreKeyspace {
 
   /** Deletes all keys of the store. */
   async clear(): Promise<void> {
+    checkClearable(this.#db);
     await this.#run(null, 'write', (turn) => endTurn(turn, this.#db.delete(ALL_KEYS)));
   }
 

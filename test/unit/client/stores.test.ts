@@ -5,6 +5,7 @@ import { connect } from '../../../src/client/index.ts';
 import { RateLimitStore } from '../../../src/client/stores/express-rate-limit/index.ts';
 import { SessionStore } from '../../../src/client/stores/express-session/index.ts';
 import { KeyvStore } from '../../../src/client/stores/keyv/index.ts';
+import { StoreNode } from './store-node.ts';
 
 const UNUSED_URL = 'quorate://127.0.0.1:1';
 
@@ -28,14 +29,6 @@ describe.for([SessionStore, RateLimitStore, KeyvStore])('$name', (Store) => {
     expect(() => Reflect.construct(Store, [db, { ttlMs: 0 }])).toThrow(invalid('ttlMs'));
   });
 
-  test('rejects a prefix that would also select the keys of the application', async () => {
-    await using db = await connect(UNUSED_URL, { lazy: true });
-    expect(() => new Store(db, { prefix: '' })).toThrow(invalid('"" does not'));
-    expect(() => new Store(db, { prefix: 'user' })).toThrow(invalid('"user" does not'));
-    expect(() => new Store(db.namespace('tenant-1'), { prefix: '' })).toThrow(invalid('"tenant-1" does not'));
-    expect(new Store(db.namespace('own:'), { prefix: '' })).toBeInstanceOf(Store);
-  });
-
   test('rejects keys that a session store of the client would clear, in either order', async () => {
     await using db = await connect(UNUSED_URL, { lazy: true });
     const outer = (prefix: string) => new SessionStore(db, { prefix });
@@ -54,6 +47,20 @@ test('a Keyv namespace cannot select the keys of another store', async () => {
   expect(new SessionStore(db, { prefix: 'app/sessions/' })).toBeInstanceOf(SessionStore);
   expect(() => Object.assign(values, { namespace: 'sessions' })).toThrow(invalid('overlap'));
 });
+
+test.for(['', 'user'])(
+  'a session store with the prefix %j keeps its sessions, but cannot be cleared',
+  async (prefix) => {
+    await using store = await StoreNode.start();
+    await using db = await connect(store.node.url);
+    await db.put('users/ann', 'of the application');
+    const sessions = new SessionStore(db, { prefix });
+    await sessions.set('id', { cookie: { originalMaxAge: null } });
+    await expect(sessions.clear()).rejects.toThrow(invalid('does not end with a separator'));
+    expect(await sessions.get('id')).toEqual({ cookie: { originalMaxAge: null } });
+    expect((await db.get('users/ann'))?.text()).toBe('of the application');
+  },
+);
 
 test('two limiters share neither a store nor, without an explicit prefix, their settings', async () => {
   await using db = await connect(UNUSED_URL, { lazy: true });

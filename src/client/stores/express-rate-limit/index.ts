@@ -12,7 +12,7 @@ import { StoreKeyspace } from '../store-keyspace.ts';
 /** The options of a {@link RateLimitStore}. */
 export interface RateLimitStoreOptions {
   /**
-   * The prefix of the counters, which must end with a separator. The limiter's window and limit follow it.
+   * The prefix of the counters. The limiter's window and limit follow it.
    * Limiters share their counters if all three are equal. Within one client, that takes an explicit prefix.
    *
    * @defaultValue `'limits/'`

@@ -25,7 +25,8 @@ import { holdResponse } from './hold-response.ts';
 /** The options of a {@link SessionStore}. */
 export interface SessionStoreOptions {
   /**
-   * The prefix of the session keys, which must end with a separator. `clear` deletes all keys with this prefix.
+   * The prefix of the session keys. `clear` deletes all keys with this prefix, and rejects unless it ends with a
+   * separator such as `/`.
    *
    * @defaultValue `'sessions/'`
    */

@@ -10,7 +10,7 @@ import { StoreKeyspace } from '../store-keyspace.ts';
 /** The options of a {@link KeyvStore}. */
 export interface KeyvStoreOptions {
   /**
-   * The prefix of the keys, which must end with a separator. The Keyv namespace and a slash follow it.
+   * The prefix of the keys. The Keyv namespace and a slash follow it.
    *
    * @defaultValue `'keyv/'`
    */
