@@ -5,10 +5,10 @@
 import { Command, type CommanderError, type ErrorOptions, type ParseOptionsResult } from 'commander';
 
 import type { SettingKind } from '../../server/config/setting-kinds.ts';
-import { isPemText } from '../../wire/bytes/text-file.ts';
 import { errorWithHint, invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import type { Io } from '../terminal/io.ts';
-import { argumentAt, findCommand } from './command-words.ts';
+import { findCommand } from './command-words.ts';
+import { rejectMisleadingPaths } from './misleading-paths.ts';
 import { rejectEmptyValues, rejectShiftedWords } from './omitted-values.ts';
 import { isOptionName, isPlainWord, lacksSecret } from './secrets.ts';
 import { suggestNames } from './suggestions.ts';
@@ -16,7 +16,6 @@ import { suggestNames } from './suggestions.ts';
 const HELP_WIDTH = 100;
 const MAX_HELP_WIDTH = 110;
 
-const PATH_HINT = 'pass a path instead';
 const NOT_SHOWN = '(not shown, because it may be a secret)';
 /** Commander's message for the invalid value of an option or an argument. */
 const INVALID_VALUE = /^(error: (?:option '[^']*' argument|command-argument value)) '(.*)'( is invalid.*)/su;
@@ -99,31 +98,11 @@ function didYouMean(names: readonly string[]): string | null {
   return names.length === 0 ? null : `Did you mean ${names.join(' or ')}?`;
 }
 
-/** Rejects the contents of a file in place of its path, before anything can print or store that path. */
-function rejectFileContents(command: Command): void {
-  for (const option of command.options) {
-    const value: unknown = command.getOptionValue(option.attributeName());
-    if (typeof value !== 'string') continue;
-    if (isPemText(value)) throw invalidArgumentError(`${option.long} does not accept PEM text`, PATH_HINT);
-    checkPath(option.long, option.flags, value);
-  }
-  for (const [index, word] of command.args.entries()) {
-    const name = argumentAt(command, index)?.name() ?? '';
-    checkPath(name, name, word);
-  }
-}
-
-function checkPath(name: string | undefined, placeholder: string, text: string): void {
-  const isContents = isPemText(text) || /^\s*\{\s*"|\n./u.test(text);
-  if (!isContents || !/\b(?:FILE|DIR|CERTIFICATE)\b/u.test(placeholder)) return;
-  throw invalidArgumentError(`${name} does not accept the contents of a file`, PATH_HINT);
-}
-
 /** Creates a program without commands. Those that are added to it inherit its checks and configuration. */
 export function createRootCommand(name: string, io: Io): Command {
   const program = new CheckedCommand(name)
     .hook('preAction', (_program, command) => rejectEmptyValues(command))
-    .hook('preAction', (_program, command) => rejectFileContents(command))
+    .hook('preAction', (_program, command) => rejectMisleadingPaths(command))
     .showSuggestionAfterError(false);
   configureCommander(program, io);
   return program;

@@ -3,6 +3,7 @@
  * the value `undefined`. Otherwise a typo could turn a conditional write into an unconditional write.
  */
 import { MAX_TIMER_MS } from '../../base/clock.ts';
+import { findInvisibleText } from '../../wire/bytes/misleading-text.ts';
 import { encoder } from '../../wire/bytes/text-coders.ts';
 import { trimFileValue } from '../../wire/bytes/trim-file-value.ts';
 import { DEFAULT_TIMEOUT_MS, MAX_TTL_MS } from '../../wire/defaults.ts';
@@ -330,7 +331,9 @@ function checkAccessToken(token: string | undefined): string | null {
   if (token === undefined) return null;
   const trimmed = typeof token === 'string' ? trimFileValue(token) : null;
   if (trimmed !== null && TOKEN_PATTERN.test(trimmed)) return trimmed;
-  throw invalidArgumentError('accessToken must be letters, digits, dashes and underscores');
+  const problem = findInvisibleText(trimmed ?? '');
+  const cause = problem === null ? '' : `, but it ${problem}`;
+  throw invalidArgumentError(`accessToken must be letters, digits, dashes and underscores${cause}`);
 }
 
 export interface CheckedReadOptions {

@@ -40,8 +40,6 @@ test.for([
   ['locks', '-o', 'table'],
   ['queue', 'list', '-o', 'table'],
   ['get', `${NAME}/missing`],
-  ['import', NAME],
-  ['snapshot', 'verify', NAME],
 ])('%s prints a name without its control characters', async (args) => {
   const { out, err } = await quorate(args, { env });
   expect(out + err).toContain(String.raw`\x1b[31m`);

@@ -1,4 +1,4 @@
-import { chmod, lstat, open, readdir, readFile, stat, symlink, writeFile } from 'node:fs/promises';
+import { chmod, lstat, mkdir, open, readdir, readFile, stat, symlink, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, expect, test } from 'vitest';
 
@@ -171,4 +171,19 @@ describe('a file that standard output is redirected to', () => {
     );
     expect([words.join(' '), command.name()]).toEqual([name, name.split(' ').at(-1)]);
   });
+});
+
+test('a new path that no shell has expanded is rejected, but not one in a directory that exists', async () => {
+  const dir = await temporaryDirectory();
+  const data = await survivorDirectory();
+  const certs = 'certs --peers n1=127.0.0.1:7401 --dir';
+  for (const [line, cause] of [
+    [save(`${dir}/backup-$(date)`, data), 'contains the unexpanded variable $(date)'],
+    [`${certs} ${dir}/"certs"`, 'ends with a quotation mark'],
+  ] as const) {
+    expect(await quorate(line)).toMatchObject({ code: 2, err: expect.stringContaining(cause) });
+  }
+  expect(await readdir(dir)).toEqual([]);
+  await mkdir(`${dir}/$backups`);
+  expect(await quorate(save(`${dir}/$backups/new`, data))).toMatchObject(SUCCESS);
 });
