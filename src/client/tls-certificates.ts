@@ -8,6 +8,7 @@ import path from 'node:path';
 import { createSecureContext, type SecureContext } from 'node:tls';
 
 import { isBytes } from '../wire/bytes/is-bytes.ts';
+import { findMisleadingPath } from '../wire/bytes/misleading-text.ts';
 import { lenientDecoder } from '../wire/bytes/text-coders.ts';
 import { decodePemFile, isPemText } from '../wire/bytes/text-file.ts';
 import { TLS_FILES } from '../wire/defaults.ts';
@@ -110,7 +111,9 @@ function readTlsDirectory(dir: string): TlsOptions {
   const cert = readOptionalFile(dir, TLS_FILES.cert);
   const key = readOptionalFile(dir, TLS_FILES.key);
   if (ca !== undefined && (cert === undefined) === (key === undefined)) return { ca, cert, key };
-  const message = exists ? `${dir} contains no TLS certificates` : `certificate directory not found: ${dir}`;
+  const problem = findMisleadingPath(dir);
+  const notFound = `certificate directory not found: ${dir}${problem === null ? '' : `; the path ${problem}`}`;
+  const message = exists ? `${dir} contains no TLS certificates` : notFound;
   const hint = `it must contain ${TLS_FILES.ca}, and both or neither of ${TLS_FILES.cert}, ${TLS_FILES.key}; see quorate certs`;
   throw invalidArgumentError(message, hint);
 }

@@ -3,7 +3,7 @@ import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 
 import { shellQuote } from '../../base/printable.ts';
-import { contextsPath } from '../../client/contexts.ts';
+import { contextsPath, haveSameAddresses } from '../../client/contexts.ts';
 import { findMisleadingText } from '../../wire/bytes/misleading-text.ts';
 import { trimFileValue } from '../../wire/bytes/trim-file-value.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
@@ -74,10 +74,15 @@ export async function setContext(
 
 export async function useContext(io: Io, name: string | undefined): Promise<void> {
   const file = readContexts(io.env);
-  if (name !== undefined) findContext(file, name);
+  const variable = name === undefined ? undefined : findOverridingVariable(io, file, name);
+  if (variable !== undefined) {
+    throw invalidArgumentError(
+      `cannot switch to context ${name}, because ${variable} is set and selects another cluster`,
+      `run unset ${variable} first`,
+    );
+  }
   await writeContexts(io, { ...file, current: name });
   io.stderr.write(name === undefined ? 'cleared the current context\n' : `switched to context ${name}\n`);
-  warnIfOverridden(io);
 }
 
 export async function removeContext(io: Io, name: string): Promise<void> {
@@ -89,7 +94,8 @@ export async function removeContext(io: Io, name: string): Promise<void> {
 }
 
 export async function listContexts(io: Io, out: Output): Promise<void> {
-  const { current, contexts } = readContexts(io.env);
+  const file = readContexts(io.env);
+  const { current, contexts } = file;
   const rows = [...contexts].map(([name, { endpoints: url, tls, accessToken, user }]) => {
     const endpoints = stripUrlCredentials(url);
     const login = user === undefined ? accessToken && 'token' : `user ${user.split(':')[0]}`;
@@ -98,14 +104,21 @@ export async function listContexts(io: Io, out: Output): Promise<void> {
     return { json: { name, isCurrent, endpoints, tls, login }, raw: cells.join('\t'), cells };
   });
   await out.printMany(['NAME', 'CURRENT', 'ENDPOINTS', 'TLS', 'LOGIN'], rows);
-  if (current !== undefined) warnIfOverridden(io);
+  const variable =
+    current !== undefined && contexts.has(current) ? findOverridingVariable(io, file, current) : undefined;
+  if (variable !== undefined) {
+    io.stderr.write(`${variable} is set, so commands do not use the current context\n`);
+  }
 }
 
-function warnIfOverridden({ env, stderr }: Io): void {
-  const variable = ['QUORATE_ENDPOINTS', 'QUORATE_CONTEXT'].find((each) => (env[each] ?? '') !== '');
-  if (variable !== undefined) {
-    stderr.write(`${variable} is set and takes precedence over the current context\n`);
-  }
+/** Returns the variable with which commands would reach another cluster than that of the context `name`. */
+function findOverridingVariable({ env }: Io, file: Contexts, name: string): string | undefined {
+  const { endpoints } = findContext(file, name);
+  const [url = '', other = ''] = [env['QUORATE_ENDPOINTS'], env['QUORATE_CONTEXT']].map((text) =>
+    trimFileValue(text ?? ''),
+  );
+  if (url !== '' && !haveSameAddresses(url, endpoints)) return 'QUORATE_ENDPOINTS';
+  return other === '' || other === name ? undefined : 'QUORATE_CONTEXT';
 }
 
 async function readSecret(io: Io, flag: string, given: string | undefined): Promise<string | undefined> {

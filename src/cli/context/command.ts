@@ -78,7 +78,7 @@ The cluster is selected in this order of precedence. Flags always override conte
   --endpoints                no context, so stored credentials are never sent to another cluster
   QUORATE_CONTEXT            that context; environment variables override its credentials
   QUORATE_ENDPOINTS          no context. If QUORATE_CONTEXT is set too, their addresses must be the same
-  quorate context use NAME   same as QUORATE_CONTEXT
+  quorate context use NAME   that context, if neither variable is set; environment variables override its credentials
 
 Examples:
   quorate context set prod --endpoints 10.0.0.1:7400,10.0.0.2:7400 --tls certs/client

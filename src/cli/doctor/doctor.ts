@@ -1,5 +1,6 @@
 /** `doctor`: lists what is wrong with a cluster, the worst first, each with its remedy. */
 
+import { escapeControlCharacters } from '../../base/printable.ts';
 import { describeSplitBrain } from '../../health/cluster-identity.ts';
 import { type ClusterHealth, diagnose } from '../../health/diagnose.ts';
 import { FINDING_CAUSES, type Finding, isCurrentProblem, needsAction } from '../../health/finding-causes.ts';
@@ -64,7 +65,9 @@ export async function printDiagnosis(out: Output, diagnosis: Diagnosis): Promise
     const forms = findings.map((finding) => {
       const { cause, nodes, what, command } = finding;
       const { level } = FINDING_CAUSES[cause];
-      const raw = [level, cause, nodes.join(','), what, command ?? ''].join('\t');
+      const raw = [level, cause, nodes.join(','), what, command ?? '']
+        .map(escapeControlCharacters)
+        .join('\t');
       return { json: { level, ...finding }, raw, cells: [] };
     });
     await out.printMany([], forms);

@@ -39,7 +39,7 @@ async function reasonToKeep(file: string, next: BackupManifest | null): Promise<
     if (next === null) return null;
     const lineage = [next.clusterId, ...(next.originalClusters ?? []), ...(next.restoredFrom ?? [])];
     if (clusterId !== UNKNOWN_CLUSTER_ID && lineage.includes(clusterId)) return null;
-    return `it is a backup of cluster ${clusterId}, from which cluster ${next.clusterId} was neither restored nor recovered`;
+    return `it is a backup of cluster ${clusterId}, and cluster ${next.clusterId} has no record of a restore or recovery from it`;
   } catch (error) {
     if (!QuorateError.is(error) || error.code === 'INVALID_ARGUMENT') throw error;
     return 'it is not a backup that this version of Quorate can read';

@@ -20,7 +20,7 @@ import { ANONYMOUS_GATEWAY_PATHS, ANONYMOUS_GRPC_PATHS } from '../../etcd/contra
 import { ETCD_ERRORS } from '../../etcd/contract/etcd-errors.ts';
 import { isCertificate } from '../../kv/access/credentials.ts';
 import type { AnyRequest, CertificateCheckResult, HttpRejection } from '../../transport/index.ts';
-import { findInvisibleText } from '../../wire/bytes/misleading-text.ts';
+import { findInvisibleText, findMisleadingText } from '../../wire/bytes/misleading-text.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { TLS_PROBE_TARGET } from '../../wire/versions.ts';
 import { anonymousIdentity, UNKNOWN_RENEWAL } from '../access/authentication/authenticator.ts';
@@ -113,7 +113,7 @@ export class ClientGate {
         // Node.js does not destroy the socket of an upgrade when the client closes its side.
         hasLeft: () => !request.socket.readable,
       });
-      if (identity === null) this.#rejected.set(request, unauthenticated(describeWrongPassword(password)));
+      if (identity === null) this.#rejected.set(request, unauthenticated(describeWrongLogin(user, password)));
       else this.#users.set(request, identity);
     } catch (error) {
       const { code, message } = QuorateError.is(error) ? error : new QuorateError('INTERNAL', String(error));
@@ -306,7 +306,10 @@ function etcdRejection(status: number, [code, message]: readonly [number, string
 }
 
 /** A password with such a character is still checked, because an earlier version or etcd may have stored it. */
-function describeWrongPassword(password: string): string {
-  const problem = findInvisibleText(password);
-  return `invalid user name or password${problem === null ? '' : `; the password ${problem}`}`;
+function describeWrongLogin(user: string, password: string): string {
+  const problems = { 'user name': findMisleadingText(user), password: findInvisibleText(password) };
+  const causes = Object.entries(problems).flatMap(([part, problem]) =>
+    problem === null ? [] : `the ${part} ${problem}`,
+  );
+  return ['invalid user name or password', ...causes].join('; ');
 }

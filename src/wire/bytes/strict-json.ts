@@ -43,7 +43,7 @@ export function parseStrictJson(
 
 /** Names a field in an error. A name that is no word may be a secret in the wrong place. */
 export function describeField(name: string): string {
-  return /^(?:[a-z_$-]{1,24}|b64)$/iu.test(name) ? `the field "${name}"` : 'a field';
+  return /^(?:[a-z_$/-]{1,24}|b64)$/iu.test(name) ? `the field "${name}"` : 'a field';
 }
 
 class JsonReader {

@@ -1,3 +1,4 @@
+import { findMisleadingText } from '../bytes/misleading-text.ts';
 import { DEFAULT_CLIENT_PORT } from '../defaults.ts';
 import { errorWithHint, type QuorateError } from '../errors.ts';
 
@@ -91,7 +92,14 @@ export function formatEndpoint({ host, port, path = '' }: Endpoint): string {
 function invalidEndpointError(text: string, rule: string): QuorateError {
   // If the host was forgotten, a password stands in the place of the port.
   const shown = text.replace(/^([^:[]+:)(?!\d{0,5}$).*/su, '$1…');
-  return invalidArgumentError(`"${shown}" is not a valid endpoint: ${rule}`);
+  // What looks like the name of a variable may be part of that password.
+  const problem = findMisleadingText(text)?.replace(
+    /contains the unexpanded variable .*/su,
+    'has an unexpanded variable',
+  );
+  return invalidArgumentError(
+    `"${shown}" is not a valid endpoint: ${problem === undefined ? rule : `it ${problem}`}`,
+  );
 }
 
 function invalidArgumentError(message: string): QuorateError {

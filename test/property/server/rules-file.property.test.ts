@@ -1,6 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
+import { escapeControlCharacters } from '../../../src/base/printable.ts';
 import type { AccessChange } from '../../../src/kv/access/changes.ts';
 import { diffRules } from '../../../src/kv/access/difference.ts';
 import { type AccessRules, type Grant, NO_RULES } from '../../../src/kv/access/rules.ts';
@@ -125,9 +126,11 @@ test.each([
   ['read a..c', 'the ends of a range', '"a..c"'],
   ['read config/', 'it names a single key', '"config/"'],
 ])('%j is rejected with its cause, and with a spelling for the same keys', (permission, cause, literal) => {
-  const [word = '', pattern] = permission.split(' ');
+  const [word = '', pattern = ''] = permission.split(' ');
   const parse = () => parseRulesFile(`user app ${permission}`, 'f');
-  expect(parse).toThrow(`f:1:${11 + word.length}: ${pattern} is misleading: ${cause}`);
+  expect(parse).toThrow(
+    `f:1:${11 + word.length}: ${escapeControlCharacters(pattern)} is misleading: ${cause}`,
+  );
   expect(parse).toThrow(`If you mean it literally, write ${literal}`);
   const granted = parseRulesFile(`user app ${word} ${literal}`, 'f').roles.get('app');
   expect([...(granted?.values() ?? [])]).toEqual(parseGrants(permission, ''));

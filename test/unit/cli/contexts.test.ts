@@ -63,6 +63,21 @@ test.each([
   expect({ code, revision: store.revision }).toEqual({ code: 2, revision: 2 });
 });
 
+test('no context can be made current while a variable selects another cluster', async () => {
+  const { code, err } = await quorate('context use staging');
+  expect({ code, err }).toEqual({ code: 2, err: expect.stringContaining('unset QUORATE_ENDPOINTS') });
+  expect((await quorate('context list')).out).not.toContain('yes');
+  expect(await quorate('context use local')).toMatchObject({ code: 0, err: 'switched to context local\n' });
+});
+
+test.each([
+  [{ QUORATE_ENDPOINTS: '"127.0.0.1:1"' }, 'it begins with a quotation mark'],
+  [{ QUORATE_ENDPOINTS: '127.0.0.1:1 # prod' }, 'it contains a comment'],
+  [{ QUORATE_TLS: 'certs/root ' }, 'the path ends with whitespace'],
+])('the error for %j names the cause', async (env, problem) => {
+  expect(await quorate('get k', env)).toMatchObject({ code: 2, err: expect.stringContaining(problem) });
+});
+
 test('both variables may be set if their addresses agree, or if a flag selects the cluster', async () => {
   const env = { QUORATE_CONTEXT: 'staging', QUORATE_ENDPOINTS: 'quorate://127.0.0.1:2,127.0.0.1:1' };
   expect(await resolve([], env)).toMatchObject({ user: 'ann:hunter2' });

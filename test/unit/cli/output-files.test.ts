@@ -70,8 +70,8 @@ describe('snapshot save', () => {
     const child = await restore(monday);
     const sibling = await restore(monday);
     expect(await quorate(save(monday, child))).toMatchObject(SUCCESS);
-    await expectKept(monday, save(monday, original), 'was neither restored nor recovered');
-    await expectKept(monday, save(monday, sibling), 'was neither restored nor recovered');
+    await expectKept(monday, save(monday, original), 'has no record of a restore or recovery from it');
+    await expectKept(monday, save(monday, sibling), 'has no record of a restore or recovery from it');
     const grandchild = await restore(monday);
     for (const file of [monday, tuesday]) {
       expect(await quorate(save(file, grandchild))).toMatchObject(SUCCESS);
@@ -176,10 +176,10 @@ describe('a file that standard output is redirected to', () => {
 test('a new path that no shell has expanded is rejected, but not one in a directory that exists', async () => {
   const dir = await temporaryDirectory();
   const data = await survivorDirectory();
-  const certs = 'certs --peers n1=127.0.0.1:7401 --dir';
+  const issue = 'certs --peers n1=127.0.0.1:7401 --dir';
   for (const [line, cause] of [
     [save(`${dir}/backup-$(date)`, data), 'contains the unexpanded variable $(date)'],
-    [`${certs} ${dir}/"certs"`, 'ends with a quotation mark'],
+    [`${issue} ${dir}/"certs"`, 'ends with a quotation mark'],
   ] as const) {
     expect(await quorate(line)).toMatchObject({ code: 2, err: expect.stringContaining(cause) });
   }

@@ -1,4 +1,5 @@
 /** The arguments of the stores. test/package/stores.test.ts runs them with their libraries. */
+import { Cookie } from 'express-session';
 import { describe, expect, test } from 'vitest';
 
 import { connect } from '../../../src/client/index.ts';
@@ -55,9 +56,9 @@ test.for(['', 'user'])(
     await using db = await connect(store.node.url);
     await db.put('users/ann', 'of the application');
     const sessions = new SessionStore(db, { prefix });
-    await sessions.set('id', { cookie: { originalMaxAge: null } });
+    await sessions.set('id', { cookie: new Cookie() });
     await expect(sessions.clear()).rejects.toThrow(invalid('does not end with a separator'));
-    expect(await sessions.get('id')).toEqual({ cookie: { originalMaxAge: null } });
+    expect(await sessions.get('id')).toMatchObject({ cookie: { path: '/' } });
     expect((await db.get('users/ann'))?.text()).toBe('of the application');
   },
 );
