@@ -64,7 +64,8 @@ function addLeases(step: Operation | TxnStep, parts: ScopePart[]): void {
   }
 }
 
-function union(parts: readonly ScopePart[]): readonly ScopePart[] {
+/** Returns the same keys as sorted parts, of which no two overlap or touch. */
+export function union(parts: readonly ScopePart[]): readonly ScopePart[] {
   const merged: ScopePart[] = [];
   for (const part of parts.toSorted((one, other) => (one.start < other.start ? -1 : 1))) {
     const last = merged.at(-1);

@@ -70,3 +70,12 @@ test.for<readonly [string, (at: number) => readonly [number, number]]>([
   });
   expect(entries.flatMap((entry) => previousWrites(entry)).length).toBeLessThan(WRITES);
 });
+
+test('removing nested ranges, newest first, leaves no fragments', () => {
+  const index = new WriteIndex<number>();
+  const entries = Array.from({ length: 100 }, (_, at) =>
+    index.add(at, [{ start: key(at), end: key(200 - at) }]),
+  );
+  for (const entry of entries.slice(1).toReversed()) index.remove(entry);
+  expect(entries[0]?.owned.size).toBe(3);
+});

@@ -13,7 +13,7 @@
  * O(n log n) time and O(n) memory, however their ranges overlap.
  */
 import { IntervalTree } from '../../../base/interval-tree.ts';
-import { overlapping, type ScopePart } from '../../../wire/operations/write-scope.ts';
+import { overlapping, type ScopePart, union } from '../../../wire/operations/write-scope.ts';
 
 export interface IndexedWrite<Write> {
   /** Null once the write is removed. Its keys then belong to their previous owners. */
@@ -53,9 +53,12 @@ export class WriteIndex<Write> {
     entry.write = null;
     // Otherwise each write to a busy key would keep all earlier ones in memory.
     entry.previous = pendingSpans(entry.previous);
-    for (const span of entry.owned) {
-      this.#spans.delete(span);
-      for (const previous of previousSpans(span)) this.#insert(previous);
+    for (const span of entry.owned) this.#spans.delete(span);
+    if (entry.previous.length > 0) {
+      // Without the union, the spans would get more fragmented with each write that is removed.
+      for (const part of union([...entry.owned])) {
+        for (const previous of previousSpans({ ...part, owner: entry })) this.#insert(previous);
+      }
     }
     entry.owned.clear();
   }
