@@ -70,7 +70,7 @@ export function json<T>(this: IfRejected<T, 'json'>): Codec<Encodable<T, 'json'>
  *
  * - a `Map`, `Set`, `RegExp`, `Error`, `Promise`, typed array, function, symbol or bigint;
  * - `NaN`, `Infinity`, an invalid date, or `undefined` in an array;
- * - a circular reference, a named property of an array, or a class instance without public fields.
+ * - a circular reference, or a class instance without public fields.
  *
  * @example
  * ```ts

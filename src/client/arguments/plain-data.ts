@@ -71,8 +71,6 @@ export function checkEncodable(root: unknown, format: Format): void {
         `${format.name} cannot represent more than ${format.maxDepth} levels of nesting`,
       );
     }
-    const named = Array.isArray(value) ? namedPropertyOf(value) : undefined;
-    if (named !== undefined) reject(`the property ${JSON.stringify(named)} of an array`);
     ancestors.push(given);
     for (const key of Array.isArray(fields) ? fields.keys() : Object.keys(fields)) {
       path.push(key);
@@ -85,14 +83,6 @@ export function checkEncodable(root: unknown, format: Format): void {
   };
   if (root === undefined) reject('undefined');
   visit(root, false);
-}
-
-/** Returns an enumerable property that is not an index. `Object.keys` lists such properties last. */
-function namedPropertyOf(array: readonly unknown[]): string | undefined {
-  const last = Object.keys(array).at(-1);
-  return last === undefined || (/^(?:0|[1-9]\d*)$/u.test(last) && Number(last) < array.length)
-    ? undefined
-    : last;
 }
 
 /**

@@ -66,10 +66,3 @@ test('msgpack reads back the deepest value that it accepts, and all other binary
   ];
   expect(codec.decode(Buffer.from(codec.encode(views)))).toStrictEqual(views);
 });
-
-test.each(['name', '-1', '01', '4294967295'])('both codecs reject the property %s of an array', (name) => {
-  for (const codec of [json(), msgpack()]) {
-    const value = { list: Object.assign([1, 2], { [name]: 3 }) };
-    expect(() => codec.encode(value)).toThrow(`the property "${name}" of an array at value.list`);
-  }
-});
