@@ -201,11 +201,15 @@ test('an object can create sessions repeatedly, but a loaded one only replaces i
   expect(await store.ids()).toEqual(['copy']);
 });
 
-test('in a full store, a logout does not wait for the saves and touches of its session', async () => {
+test('in a full store, neither a logout nor a response waits for the saves of its session', async () => {
   await using full = await startCluster({ nodes: 1 });
   const db = await full.connect({ timeoutMs: 600_000 });
   const store = new SessionStore(db);
   await store.set('a', login('ada'));
+  const passport = new SessionStore(db, { prefix: 'passport/' });
+  for (const id of ['leaves', 'stays']) {
+    await passport.set(id, Object.assign(login('ada'), { passport: { user: 7 } }));
+  }
   const node = full.node('n1');
   const { freeBytes } = await node.status();
   await node.stop();
@@ -220,6 +224,27 @@ test('in a full store, a logout does not wait for the saves and touches of its s
   expect(await store.ids()).toEqual([]);
   const rejected = { reason: { code: 'NO_SPACE' } };
   expect(await writes).toMatchObject([rejected, rejected]);
+
+  // Passport logs out by saving the session without its user. A read ends the wait for space.
+  const [leaves, stays] = await Promise.all([passport.get('leaves'), passport.get('stays')]);
+  const saves = Promise.allSettled([
+    passport.set('leaves', Object.assign(leaves ?? expect.fail(), { passport: {} })),
+    passport.set('stays', Object.assign(stays ?? expect.fail(), { user: 'bob' })),
+  ]);
+  await passport.ids();
+  expect(await saves).toMatchObject([{ status: 'fulfilled' }, rejected]);
+  expect(await passport.ids()).toEqual(['stays']);
+
+  // The saves of a stream overlap without end, but its events arrive.
+  const url = await serve(store, (request, response) => {
+    const save = (): void => void request.session.save(() => {});
+    const timer = setInterval(save, 100);
+    response.on('close', () => clearInterval(timer));
+    save();
+    response.write('event');
+  });
+  const first = await (await fetch(url)).body?.getReader().read();
+  expect(Buffer.from(first?.value ?? []).toString()).toBe('event');
 });
 
 function countHit(stores: RateLimitStore[]): Promise<number[]> {

@@ -5,6 +5,7 @@
 // oxlint-disable typescript/no-misused-promises, promise/no-callback-in-promise -- methods offer both styles
 import { type Session, type SessionData, Store } from 'express-session';
 
+import { errorCodeOf } from '../../../wire/thrown.ts';
 import { checkKeyTtl, checkNoUnknownFields } from '../../arguments/checked-options.ts';
 import type { Namespace } from '../../namespace.ts';
 import { storeNamespace } from '../prefixes.ts';
@@ -48,6 +49,8 @@ interface Origin {
   readonly key: string;
   /** A revision at which the session existed, or the pending write that creates it. */
   readonly revision: number | Promise<unknown>;
+  /** Whether it was loaded with a login of Passport. */
+  readonly hadPassportUser?: boolean;
 }
 
 const DEFAULT_TTL_MS = 24 * 3_600_000;
@@ -130,6 +133,11 @@ export class SessionStore extends Store {
       const release = holdResponse(session);
       try {
         await (origin?.key === storeKey(id) ? this.#replace(record, origin) : this.#create(record, session));
+      } catch (error) {
+        // Passport saves the session without its user before it destroys it, which a full store would prevent.
+        const isLogout = origin?.hadPassportUser === true && !hasPassportUser(session);
+        if (!isLogout || errorCodeOf(error) !== 'NO_SPACE') throw error;
+        await this.#sessions.delete(storeKey(id));
       } finally {
         release();
       }
@@ -248,7 +256,11 @@ export class SessionStore extends Store {
   #toSession({ name, value, modRevision }: StoredRecord): SessionData {
     // The cookie's `expires` is a string here, which the library converts to a Date.
     const session: SessionData = JSON.parse(value);
-    this.#origins.set(session, { key: storeKey(name), revision: modRevision });
+    this.#origins.set(session, {
+      key: storeKey(name),
+      revision: modRevision,
+      hadPassportUser: hasPassportUser(session),
+    });
     return session;
   }
 
@@ -271,6 +283,10 @@ export class SessionStore extends Store {
     const expires = session?.cookie?.expires;
     return expires ? new Date(expires).getTime() : Date.now() + this.#ttlMs;
   }
+}
+
+function hasPassportUser(session: SessionData & { passport?: { user?: unknown } }): boolean {
+  return session?.passport?.user !== undefined;
 }
 
 /**
