@@ -16,6 +16,8 @@ import { toLatin1 } from './txn-check.ts';
 export interface ScopePart {
   readonly start: string;
   readonly end: string;
+  /** Set if `start` is known to be the only key. */
+  readonly isKey?: boolean | undefined;
 }
 
 export interface WriteScope {
@@ -50,7 +52,7 @@ function toScopePart({ key, end: rangeEnd = null, isPrefix }: TouchedKeys): Scop
 }
 
 function singleKey(key: string): ScopePart {
-  return { start: key, end: `${key}\0` };
+  return { start: key, end: `${key}\0`, isKey: true };
 }
 
 function addLeases(step: Operation | TxnStep, parts: ScopePart[]): void {
@@ -66,6 +68,7 @@ function addLeases(step: Operation | TxnStep, parts: ScopePart[]): void {
 
 /** Returns the same keys as sorted parts, of which no two overlap or touch. */
 export function union(parts: readonly ScopePart[]): readonly ScopePart[] {
+  if (parts.length === 1 && parts[0]?.isKey === true) return parts;
   const merged: ScopePart[] = [];
   for (const part of parts.toSorted((one, other) => (one.start < other.start ? -1 : 1))) {
     const last = merged.at(-1);

@@ -6,15 +6,18 @@ import {
   previousWrites,
   WriteIndex,
 } from '../../../src/client/engine/state/write-index.ts';
-import type { ScopePart } from '../../../src/wire/operations/write-scope.ts';
+import { type ScopePart, union } from '../../../src/wire/operations/write-scope.ts';
 
-const KEYS = 'abcdefghij'.split('');
-const BOUNDS = [...KEYS, 'k'];
+/** Each letter is followed by the next possible key, so that these keys stand for all. */
+const KEYS = 'abcdef'.split('').flatMap((letter) => [letter, `${letter}\0`]);
+const BOUNDS = [...KEYS, 'g'];
 
-/** Sorted, disjoint ranges. */
-const scopes = fc
-  .subarray(BOUNDS, { minLength: 2, maxLength: 6 })
-  .map((bounds) => bounds.flatMap((end, at) => (at % 2 === 1 ? [{ start: bounds[at - 1] ?? '', end }] : [])));
+const anyKey = fc.constantFrom(...KEYS.filter(({ length }) => length === 1));
+const anyPart = fc.oneof(
+  anyKey.map((start) => ({ start, end: `${start}\0`, isKey: true })),
+  fc.record({ start: anyKey, end: fc.constantFrom(...BOUNDS) }),
+);
+const scopes = fc.array(anyPart, { minLength: 1, maxLength: 3 });
 const steps = fc.array(
   fc.oneof(scopes, scopes, fc.record({ remove: fc.nat() }), fc.record({ check: fc.nat() })),
   { maxLength: 60, size: 'max' },
@@ -44,7 +47,7 @@ test('the previous writes are the newest earlier pending write of each key, whic
         } else if ('remove' in step) {
           for (const { entry } of pending.splice(step.remove % pending.length, 1)) index.remove(entry);
         } else {
-          pending.push({ id, parts: step, entry: index.add(id, step) });
+          pending.push({ id, parts: step, entry: index.add(id, union(step)) });
         }
       }
       for (const at of pending.keys()) check(at);

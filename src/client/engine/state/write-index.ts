@@ -30,20 +30,25 @@ interface Span<Write> extends ScopePart {
 }
 
 export class WriteIndex<Write> {
-  readonly #spans = new IntervalTree<Span<Write>>();
+  readonly #tree = new IntervalTree<Span<Write>>();
+  /**
+   * The spans of single keys, until a range needs them in the tree. Most clients write only single keys, and
+   * the tree would triple the time that this index takes for each.
+   */
+  readonly #keys = new Map<string, Span<Write>>();
 
   add(write: Write, parts: readonly ScopePart[]): IndexedWrite<Write> {
     const previous: Span<Write>[] = [];
     const owner: IndexedWrite<Write> = { write, previous, owned: new Set() };
     for (const part of parts) {
       for (const span of this.#overlapping(part)) {
-        this.#spans.delete(span);
+        this.#delete(span);
         span.owner.owned.delete(span);
         if (span.start < part.start) this.#insert({ ...span, end: part.start });
         if (part.end < span.end) this.#insert({ ...span, start: part.end });
         previous.push(clip(span, part));
       }
-      this.#insert({ start: part.start, end: part.end, owner });
+      this.#insert({ start: part.start, end: part.end, isKey: part.isKey, owner });
     }
     return owner;
   }
@@ -53,7 +58,7 @@ export class WriteIndex<Write> {
     entry.write = null;
     // Otherwise each write to a busy key would keep all earlier ones in memory.
     entry.previous = pendingSpans(entry.previous);
-    for (const span of entry.owned) this.#spans.delete(span);
+    for (const span of entry.owned) this.#delete(span);
     if (entry.previous.length > 0) {
       // Without the union, the spans would get more fragmented with each write that is removed.
       for (const part of union([...entry.owned])) {
@@ -63,9 +68,16 @@ export class WriteIndex<Write> {
     entry.owned.clear();
   }
 
-  #overlapping({ start, end }: ScopePart): readonly Span<Write>[] {
+  #overlapping({ start, end, isKey }: ScopePart): readonly Span<Write>[] {
+    if (isKey === true) {
+      const same = this.#keys.get(start);
+      if (same !== undefined) return [same];
+    } else {
+      for (const span of this.#keys.values()) this.#tree.add(span, span);
+      this.#keys.clear();
+    }
     const found: Span<Write>[] = [];
-    this.#spans.someOverlapping(start, end, (span) => {
+    this.#tree.someOverlapping(start, end, (span) => {
       found.push(span);
       return false;
     });
@@ -73,13 +85,20 @@ export class WriteIndex<Write> {
   }
 
   #insert(span: Span<Write>): void {
-    this.#spans.add(span, span);
+    if (span.isKey === true) this.#keys.set(span.start, span);
+    else this.#tree.add(span, span);
     span.owner.owned.add(span);
+  }
+
+  #delete(span: Span<Write>): void {
+    if (this.#keys.get(span.start) === span) this.#keys.delete(span.start);
+    else this.#tree.delete(span);
   }
 }
 
 /** Returns the newest earlier pending write of each key of `entry`. */
 export function previousWrites<Write>(entry: IndexedWrite<Write>): readonly Write[] {
+  if (entry.previous.length === 0) return [];
   entry.previous = pendingSpans(entry.previous);
   return [...new Set(entry.previous.flatMap(({ owner }) => owner.write ?? []))];
 }
