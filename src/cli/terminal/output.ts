@@ -86,7 +86,7 @@ export class Output {
    * plain line.
    */
   async printOne(row: OutputRow, columns: readonly string[] = []): Promise<void> {
-    if (this.format === 'json') return await this.writeText(`${toPrintableJson(row.json)}\n`);
+    if (this.format === 'json') return await this.writeData(`${toPrintableJson(row.json)}\n`);
     if (this.format === 'raw') return await this.#writeRaw(row.raw);
     if (columns.length === 0) return await this.writeText(`${row.cells.map(printableTextOf).join('  ')}\n`);
     await this.printMany(columns, [row]);
@@ -122,7 +122,7 @@ export class Output {
       if (stdoutClosed.aborted) break;
       count += 1;
       if (this.format === 'json') {
-        await this.writeText(`${toPrintableJson(row.json)}\n`);
+        await this.writeData(`${toPrintableJson(row.json)}\n`);
       } else if (this.format === 'raw') {
         await this.#writeRawLine(row.raw);
       } else {
