@@ -55,9 +55,8 @@ export function msgpack<T>(this: IfRejected<T, 'msgpack'>): Codec<Encodable<T, '
  * `Buffer` reads back as a `Uint8Array` in runtimes without that class, such as browsers.
  *
  * A write rejects with `INVALID_ARGUMENT` if the value contains a `Map`, `Promise`, `Float16Array`,
- * function, symbol, invalid date, circular reference, lone surrogate, a
- * property named `__proto__`, more than 1,000 levels of nesting, or a string of more than 64 bytes that
- * starts with a byte order mark.
+ * function, symbol, invalid date, circular reference, lone surrogate, a property named `__proto__`, more than
+ * 1,000 levels of nesting, or a string of more than 64 bytes that starts with a byte order mark.
  *
  * @example
  * ```ts
