@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from 'vitest';
 
 import { runCli } from '../../src/cli/program.ts';
 import { fakeIo } from '../unit/cli/fake-io.ts';
-import { survivorDirectory } from '../unit/server/restore/inspection/survivor.ts';
+import { survivorDirectory } from '../unit/restore/inspection/survivor.ts';
 import { MachineRoom, type Rack } from './powercuts/disks.ts';
 
 const on = ({ disks }: Rack, name: string): string => `${disks[0]?.dir}/${name}`;

@@ -8,8 +8,8 @@ import { expect, test } from 'vitest';
 
 import { sendRecoveryRequest } from '../../src/cli/recover/recover.ts';
 import { connect } from '../../src/client/index.ts';
-import { recover } from '../../src/server/restore/recovery/procedure.ts';
-import type { RecoveryStep } from '../../src/server/restore/recovery/steps.ts';
+import { recover } from '../../src/restore/recovery/procedure.ts';
+import type { RecoveryStep } from '../../src/server/recovery/steps.ts';
 import { caughtUp, stateOf } from '../support/agreement.ts';
 import type { Database, LocalNode } from '../support/cluster.ts';
 import { endpointsOf } from '../support/harness/cluster.ts';

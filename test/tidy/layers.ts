@@ -23,7 +23,7 @@ const HOST = `${ASYNC} base/system-clock.ts base/open-file.ts`;
 export const RESTRICTED = HOST;
 
 const CLIENT_IN_NODEJS: Layer = { uses: `wire ${ASYNC}`, packages: 'node:* ws' };
-const SIMULATED = `admin api client etcd health kv migration ops raft server storage transport wire ${HOST}`;
+const SIMULATED = `admin api client etcd health kv migration ops raft restore server storage transport wire ${HOST}`;
 
 /**
  * A file may import from its own top-level directory, from the unrestricted part of `base`, and what its row
@@ -65,9 +65,11 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   'src/client/transact-scope.ts':   CLIENT_IN_NODEJS,
 
   // Tools.
+  'src/restore':                    { uses: `admin kv ops server storage wire ${HOST}`, types: 'raft transport', packages: 'node:* valibot' },
   'src/migration':                  { uses: `admin etcd kv ops wire ${HOST}`, packages: 'node:* @grpc/grpc-js' },
   'src/testing':                    { uses: `admin client server transport wire ${HOST}`, packages: 'node:* testcontainers' },
-  'src/cli':                        { uses: `admin client health kv migration server transport/node-internals wire ${HOST}`,
+  'src/cli':                        { uses: `admin client health kv migration restore server wire ${HOST}
+                                             testing/in-process/tcp-proxy.ts transport/node-internals`,
                                       packages: 'node:* @peculiar/asn1-schema @peculiar/asn1-x509 commander pino shlex string-width valibot' },
   'test/simulator':                 { uses: SIMULATED, packages: 'node:*' },
   'test/simulator/command':         { uses: `cli ${SIMULATED}`, packages: 'node:* commander' },
@@ -75,4 +77,4 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
 
 /** The parts of `src/server`. Each may import only those after it. */
 export const SERVER_ORDER =
-  'index.ts node protocols admin restore status loop access cluster maintenance runtime config scheduling';
+  'index.ts node protocols admin recovery status loop access cluster maintenance runtime config scheduling';

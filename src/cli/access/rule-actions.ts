@@ -16,7 +16,6 @@ import {
   type RulesFile,
   rulesFromFile,
 } from '../../server/access/authorization/rules-parser.ts';
-import { formatRules } from '../../server/access/authorization/rules-printer.ts';
 import { findMisleadingText } from '../../wire/bytes/misleading-text.ts';
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { EXIT, type ExitCode } from '../terminal/exit-codes.ts';
@@ -32,6 +31,7 @@ import {
   rejectCredentialChanges,
   rejectEditedTokens,
 } from './credential-changes.ts';
+import { formatRules } from './rules-printer.ts';
 
 export interface ApplyFlags {
   readonly dryRun?: boolean;

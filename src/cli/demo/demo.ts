@@ -1,7 +1,7 @@
 /** `quorate demo`: a cluster that runs until this process exits. */
 
 import { escapeControlCharacters } from '../../base/printable.ts';
-import { TcpProxy } from '../../server/runtime/host/tcp-proxy.ts';
+import { TcpProxy } from '../../testing/in-process/tcp-proxy.ts';
 import { DEFAULT_CLIENT_PORT } from '../../wire/defaults.ts';
 import { errorWithHint } from '../../wire/errors.ts';
 import { fetchEndpointStatuses } from '../cluster/init-cluster.ts';

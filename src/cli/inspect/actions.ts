@@ -7,17 +7,17 @@ import { stat } from 'node:fs/promises';
 import type { Writable } from 'node:stream';
 
 import { shellQuote } from '../../base/printable.ts';
-import { loadBackupState } from '../../server/restore/backups/new-cluster.ts';
-import { type LogListingItem, listLog } from '../../server/restore/inspection/log-listing.ts';
-import type { StartCheck } from '../../server/restore/inspection/offline-directory.ts';
+import { loadBackupState } from '../../restore/backups/new-cluster.ts';
+import { type LogListingItem, listLog } from '../../restore/inspection/log-listing.ts';
+import type { StartCheck } from '../../restore/inspection/offline-directory.ts';
 import {
   checkNodeCanStart,
   openOfflineDirectory,
   readIdentity,
-} from '../../server/restore/inspection/offline-directory.ts';
-import { WITHOUT_VALUES } from '../../server/restore/inspection/offline-state.ts';
-import { replayDirectory } from '../../server/restore/inspection/replay.ts';
-import { listSnapshots, type SnapshotSummary } from '../../server/restore/inspection/snapshot-listing.ts';
+} from '../../restore/inspection/offline-directory.ts';
+import { WITHOUT_VALUES } from '../../restore/inspection/offline-state.ts';
+import { replayDirectory } from '../../restore/inspection/replay.ts';
+import { listSnapshots, type SnapshotSummary } from '../../restore/inspection/snapshot-listing.ts';
 import { errorWithHint, invalidArgumentError } from '../../wire/errors.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
 import type { ClientFlags } from '../command/client-flags.ts';

@@ -16,12 +16,8 @@ import { shellQuote } from '../../base/printable.ts';
 import { jobIdFromKey } from '../../client/arguments/job-ids.ts';
 import type { Db } from '../../client/index.ts';
 import type { KeyChange } from '../../kv/records/change-log.ts';
-import {
-  type LostRecord,
-  type LostState,
-  readLostState,
-} from '../../server/restore/inspection/lost-state.ts';
-import { NOT_A_DATA_DIRECTORY_HINT } from '../../server/restore/inspection/offline-directory.ts';
+import { type LostRecord, type LostState, readLostState } from '../../restore/inspection/lost-state.ts';
+import { NOT_A_DATA_DIRECTORY_HINT } from '../../restore/inspection/offline-directory.ts';
 import { bytesToJson } from '../../wire/bytes/json-bytes.ts';
 import { errorWithHint, invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import {

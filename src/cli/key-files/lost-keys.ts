@@ -11,7 +11,7 @@
  * detected.
  */
 import type { Entry } from '../../client/index.ts';
-import type { LostState } from '../../server/restore/inspection/lost-state.ts';
+import type { LostState } from '../../restore/inspection/lost-state.ts';
 
 export type CurrentKey = Pick<Entry, 'keyBytes' | 'value' | 'modRevision'>;
 

@@ -5,9 +5,9 @@ import {
   type NodeResponse,
   type NonParticipationReason,
   type RecoveryAssessment,
-} from '../../server/restore/recovery/assessment.ts';
-import type { RecoveryOptions, RecoveryResult } from '../../server/restore/recovery/procedure.ts';
-import type { LossEstimate } from '../../server/restore/recovery/steps.ts';
+} from '../../restore/recovery/assessment.ts';
+import type { RecoveryOptions, RecoveryResult } from '../../restore/recovery/procedure.ts';
+import type { LossEstimate } from '../../server/recovery/steps.ts';
 import { toPrintableJson, toPrintableText } from '../terminal/bytes-to-text.ts';
 import type { Output } from '../terminal/output.ts';
 

@@ -8,8 +8,8 @@ import {
   type ArchiverEvent,
   LogArchiver,
   type LogArchiverOptions,
-} from '../../server/restore/archive/log-archiver.ts';
-import { LOG_FILE_LIMITS } from '../../server/restore/archive/log-writer.ts';
+} from '../../restore/archive/log-archiver.ts';
+import { LOG_FILE_LIMITS } from '../../restore/archive/log-writer.ts';
 import { withKeepAlive } from '../cluster/connection.ts';
 import { nodeClient } from '../cluster/node-client.ts';
 import { type FailureReporter, toJobError } from './background-job.ts';

@@ -4,16 +4,16 @@ import { stat } from 'node:fs/promises';
 import path from 'node:path';
 import type { Writable } from 'node:stream';
 
-import { filterFilesByKind } from '../../server/restore/archive/archive-directory.ts';
+import { filterFilesByKind } from '../../restore/archive/archive-directory.ts';
 import {
   type ArchiveRange,
   corruptionError,
   findRanges,
   readCatalog,
-} from '../../server/restore/archive/catalog.ts';
-import { LocalArchiveDirectory } from '../../server/restore/archive/local-directory.ts';
-import { loadRestorePoint, type RestoreTarget } from '../../server/restore/archive/restore-point.ts';
-import type { BackupSource } from '../../server/restore/backups/new-cluster.ts';
+} from '../../restore/archive/catalog.ts';
+import { LocalArchiveDirectory } from '../../restore/archive/local-directory.ts';
+import { loadRestorePoint, type RestoreTarget } from '../../restore/archive/restore-point.ts';
+import type { BackupSource } from '../../restore/backups/new-cluster.ts';
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { rejectForeignDataDirectory } from '../../wire/snapshots/file-kinds.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';

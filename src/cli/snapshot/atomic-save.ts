@@ -1,7 +1,8 @@
 /** Saves a snapshot file, which replaces only an earlier backup of the same data. */
-import type { BackupManifest } from '../../server/restore/backups/backup-file.ts';
-import { openBackup } from '../../server/restore/backups/read-backup.ts';
-import { UNKNOWN_CLUSTER_ID } from '../../server/restore/inspection/salvage.ts';
+
+import { openBackup } from '../../restore/backups/read-backup.ts';
+import { UNKNOWN_CLUSTER_ID } from '../../restore/inspection/salvage.ts';
+import type { BackupManifest } from '../../server/recovery/backup-file.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { printNamedValues } from '../terminal/named-values.ts';
 import type { Output } from '../terminal/output.ts';

@@ -4,14 +4,10 @@
  */
 import type { Writable } from 'node:stream';
 
-import { restoreInPlace } from '../../server/restore/backups/in-place.ts';
-import type {
-  BackupSource,
-  NewCluster,
-  NewClusterOptions,
-} from '../../server/restore/backups/new-cluster.ts';
-import { salvageState } from '../../server/restore/inspection/salvage.ts';
-import { applyNewerStoredRules } from '../../server/restore/inspection/stored-rules.ts';
+import { restoreInPlace } from '../../restore/backups/in-place.ts';
+import type { BackupSource, NewCluster, NewClusterOptions } from '../../restore/backups/new-cluster.ts';
+import { salvageState } from '../../restore/inspection/salvage.ts';
+import { applyNewerStoredRules } from '../../restore/inspection/stored-rules.ts';
 import { errorWithHint, invalidArgumentError } from '../../wire/errors.ts';
 import { incarnationOf } from '../../wire/names/member-id.ts';
 import { RESTORE_ONCE_HINT } from '../../wire/restore-hints.ts';

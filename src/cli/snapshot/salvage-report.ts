@@ -1,5 +1,5 @@
 /** Tells the operator what could not be salvaged from a data directory. */
-import type { SalvagedState } from '../../server/restore/inspection/salvage.ts';
+import type { SalvagedState } from '../../restore/inspection/salvage.ts';
 import { errorWithHint, QuorateError } from '../../wire/errors.ts';
 import { withHint } from '../terminal/format-error.ts';
 

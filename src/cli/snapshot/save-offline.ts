@@ -7,11 +7,11 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import type { Writable } from 'node:stream';
 
+import { encodeStateAsBackup } from '../../restore/backups/backup-of-state.ts';
+import { openLatestData } from '../../restore/inspection/offline-directory.ts';
+import { offlineStateOptions, withScratchFile } from '../../restore/inspection/offline-state.ts';
+import { type SalvagedState, salvageState } from '../../restore/inspection/salvage.ts';
 import type { StateOptions } from '../../server/maintenance/snapshots/chunks.ts';
-import { encodeStateAsBackup } from '../../server/restore/backups/backup-of-state.ts';
-import { openLatestData } from '../../server/restore/inspection/offline-directory.ts';
-import { offlineStateOptions, withScratchFile } from '../../server/restore/inspection/offline-state.ts';
-import { type SalvagedState, salvageState } from '../../server/restore/inspection/salvage.ts';
 import type { Output } from '../terminal/output.ts';
 import { invalidOutputError } from '../terminal/replace-file.ts';
 import { type SnapshotTarget, saveAtomically } from './atomic-save.ts';

@@ -12,12 +12,12 @@ import {
   archiveFileName,
   archiveFileTime,
   filterFilesByKind,
-} from '../../server/restore/archive/archive-directory.ts';
-import { lineagesOf, readCatalog, type SnapshotInfo } from '../../server/restore/archive/catalog.ts';
-import { LocalArchiveDirectory } from '../../server/restore/archive/local-directory.ts';
-import { RestorabilityCheck } from '../../server/restore/archive/restorability-check.ts';
-import { deleteOldFiles } from '../../server/restore/archive/retention.ts';
-import type { SnapshotManifest } from '../../server/restore/backups/new-cluster.ts';
+} from '../../restore/archive/archive-directory.ts';
+import { lineagesOf, readCatalog, type SnapshotInfo } from '../../restore/archive/catalog.ts';
+import { LocalArchiveDirectory } from '../../restore/archive/local-directory.ts';
+import { RestorabilityCheck } from '../../restore/archive/restorability-check.ts';
+import { deleteOldFiles } from '../../restore/archive/retention.ts';
+import type { SnapshotManifest } from '../../restore/backups/new-cluster.ts';
 import { PACKAGE_VERSION } from '../../server/runtime/host/package-files.ts';
 import { errorWithHint, QuorateError } from '../../wire/errors.ts';
 import { withKeepAlive } from '../cluster/connection.ts';

@@ -1,8 +1,8 @@
 /** Verifies a backup while it is saved, and shows how far it is. */
 
-import type { BackupManifest } from '../../server/restore/backups/backup-file.ts';
-import { streamSource } from '../../server/restore/backups/byte-source.ts';
-import { readBackup } from '../../server/restore/backups/read-backup.ts';
+import { streamSource } from '../../restore/backups/byte-source.ts';
+import { readBackup } from '../../restore/backups/read-backup.ts';
+import type { BackupManifest } from '../../server/recovery/backup-file.ts';
 import type { OutputStream } from '../terminal/io.ts';
 import { PROGRESS_DELAY_MS, ProgressLine } from '../terminal/progress-line.ts';
 

@@ -1,5 +1,5 @@
 /** `snapshot save`: downloads a snapshot from one of the nodes. */
-import type { SnapshotManifest } from '../../server/restore/backups/new-cluster.ts';
+import type { SnapshotManifest } from '../../restore/backups/new-cluster.ts';
 import { type ErrorCode, QuorateError } from '../../wire/errors.ts';
 import { fetchClusterReport } from '../cluster/fetch-status.ts';
 import { nodeClient } from '../cluster/node-client.ts';

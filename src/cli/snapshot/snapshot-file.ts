@@ -3,7 +3,7 @@ import { readSync, writeFileSync } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
 
 import { open } from '../../base/open-file.ts';
-import type { BackupManifest } from '../../server/restore/backups/backup-file.ts';
+import type { BackupManifest } from '../../server/recovery/backup-file.ts';
 import { errorWithHint, wrapError } from '../../wire/errors.ts';
 import { messageOf } from '../../wire/thrown.ts';
 import type { OutputStream } from '../terminal/io.ts';

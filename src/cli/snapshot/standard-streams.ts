@@ -2,13 +2,9 @@
 import { fstatSync, fsyncSync, writeFileSync } from 'node:fs';
 import { addAbortSignal } from 'node:stream';
 
-import { streamSource } from '../../server/restore/backups/byte-source.ts';
-import {
-  type BackupSource,
-  decodeBackup,
-  type LoadedSnapshot,
-} from '../../server/restore/backups/new-cluster.ts';
-import { readBackup } from '../../server/restore/backups/read-backup.ts';
+import { streamSource } from '../../restore/backups/byte-source.ts';
+import { type BackupSource, decodeBackup, type LoadedSnapshot } from '../../restore/backups/new-cluster.ts';
+import { readBackup } from '../../restore/backups/read-backup.ts';
 import { invalidArgumentError, QuorateError, wrapError } from '../../wire/errors.ts';
 import { withHint } from '../terminal/format-error.ts';
 import type { Io } from '../terminal/io.ts';

@@ -3,19 +3,19 @@ import { stat } from 'node:fs/promises';
 
 import { formatDuration } from '../../base/format.ts';
 import { shellQuote } from '../../base/printable.ts';
-import { name, peers } from '../../server/config/setting-kinds.ts';
-import { newCertificatesHint } from '../../server/config/start-hints.ts';
-import type { RestoreTarget } from '../../server/restore/archive/restore-point.ts';
-import { findOldFiles } from '../../server/restore/backups/in-place.ts';
+import type { RestoreTarget } from '../../restore/archive/restore-point.ts';
+import { findOldFiles } from '../../restore/backups/in-place.ts';
 import type {
   BackupSource,
   LoadedSnapshot,
   NewCluster,
   SnapshotManifest,
-} from '../../server/restore/backups/new-cluster.ts';
-import { loadBackupState, restoreNewCluster } from '../../server/restore/backups/new-cluster.ts';
-import { openBackup } from '../../server/restore/backups/read-backup.ts';
-import { WITHOUT_VALUES } from '../../server/restore/inspection/offline-state.ts';
+} from '../../restore/backups/new-cluster.ts';
+import { loadBackupState, restoreNewCluster } from '../../restore/backups/new-cluster.ts';
+import { openBackup } from '../../restore/backups/read-backup.ts';
+import { WITHOUT_VALUES } from '../../restore/inspection/offline-state.ts';
+import { name, peers } from '../../server/config/setting-kinds.ts';
+import { newCertificatesHint } from '../../server/config/start-hints.ts';
 import { errorWithHint, invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
 import { parseFlagValue } from '../command/commander-setup.ts';

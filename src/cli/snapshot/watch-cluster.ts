@@ -4,7 +4,7 @@
  */
 import { systemClock } from '../../base/system-clock.ts';
 import { sleepUnlessAborted } from '../../base/wait.ts';
-import type { LogArchiver } from '../../server/restore/archive/log-archiver.ts';
+import type { LogArchiver } from '../../restore/archive/log-archiver.ts';
 import type { ErrorCode, QuorateError } from '../../wire/errors.ts';
 import { type FailureReporter, toJobError } from './background-job.ts';
 import type { DownloadOptions } from './download.ts';

@@ -4,8 +4,8 @@ import { lstat, realpath, rename, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
 
 import { open } from '../../base/open-file.ts';
-import { deleteAtExit } from '../../server/restore/backups/delete-at-exit.ts';
-import { syncDirectory } from '../../server/restore/backups/staging-directory.ts';
+import { deleteAtExit } from '../../restore/backups/delete-at-exit.ts';
+import { syncDirectory } from '../../restore/backups/staging-directory.ts';
 import { errorWithHint, invalidArgumentError, type QuorateError } from '../../wire/errors.ts';
 import { fileError } from './files.ts';
 

@@ -2,7 +2,7 @@
 import { Transform } from 'node:stream';
 
 import { invalidArgumentError, isErrorCode, QuorateError } from '../../wire/errors.ts';
-import { backupLength, encodeBackup } from '../restore/backups/backup-file.ts';
+import { backupLength, encodeBackup } from '../recovery/backup-file.ts';
 import type { AdminRequest, RouteHandler } from './handler.ts';
 
 /**

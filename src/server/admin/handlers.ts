@@ -5,7 +5,7 @@ import { maxClientFrameBytes } from '../../wire/defaults.ts';
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { decodeOperation } from '../../wire/operations/operation-codec.ts';
 import { sumUsage } from '../loop/clients/client-usage.ts';
-import { parseRecoveryRequest } from '../restore/recovery/steps.ts';
+import { parseRecoveryRequest } from '../recovery/steps.ts';
 import { handleAccessChange, handlePermissions } from './access.ts';
 import { handleBackupReport } from './backups.ts';
 import { handleDrillMeasurements, handleEventLog } from './event-log.ts';

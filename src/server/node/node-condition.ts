@@ -1,7 +1,7 @@
 /** Says why a node does not serve: its phase, and what it waits for. */
 
 import type { NodeCondition } from '../../admin/status.ts';
-import { describeRetirement } from '../restore/recovery/survivor.ts';
+import { describeRetirement } from '../recovery/survivor.ts';
 import { directoryOf, isStopping, lifecycleOf, type NodeState, peersOf } from './node-state.ts';
 
 export function nodeConditionOf(

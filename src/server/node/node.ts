@@ -5,7 +5,7 @@
  * If its data cannot be used, the node starts again with a new directory, as a new member with the same name.
  * If it has another history than its cluster, it keeps its data and only tells its peers so
  * (divergence/fork-detector.ts). A recovery retires the node, and then makes it the initial member or a new
- * member of a recovered cluster (server/restore/recovery). The node fails if another process uses its name,
+ * member of a recovered cluster (server/recovery). The node fails if another process uses its name,
  * if a disk operation fails, or if an invariant is broken.
  */
 
@@ -33,8 +33,8 @@ import { ReconnectDelays } from '../loop/clients/reconnect-delays.ts';
 import { DescriptorMonitor } from '../maintenance/space/descriptor-monitor.ts';
 import { DiskMonitor } from '../maintenance/space/disk-monitor.ts';
 import { HeapMonitor, nativeBytesOf } from '../maintenance/space/heap-monitor.ts';
-import type { RecoveryRequest } from '../restore/recovery/steps.ts';
-import { describeRetirement, Survivor } from '../restore/recovery/survivor.ts';
+import type { RecoveryRequest } from '../recovery/steps.ts';
+import { describeRetirement, Survivor } from '../recovery/survivor.ts';
 import type { LoopEvent } from '../runtime/contract/loop-types.ts';
 import { FailoverRecorder } from '../runtime/events/failover-recorder.ts';
 import { RecentEvents } from '../runtime/events/recent-events.ts';

@@ -35,7 +35,7 @@ export const UNFINISHED_LOST_DIRECTORY = 'lost.partial';
  */
 export const DELETED_DIRECTORY = 'quorate.deleted';
 /**
- * Holds the new files of an in-place restore until all are installed (server/restore/backups/in-place.ts).
+ * Holds the new files of an in-place restore until all are installed (restore/backups/in-place.ts).
  */
 export const PENDING_RESTORE_DIRECTORY = 'restore.pending';
 

@@ -8,10 +8,10 @@ import type { RunningNode } from '../../server/node/node.ts';
 import { openNode } from '../../server/node/open-node.ts';
 import { systemHost } from '../../server/node/system-host.ts';
 import type { NodeHost } from '../../server/runtime/host/node-host.ts';
-import { TcpProxy } from '../../server/runtime/host/tcp-proxy.ts';
 import type { QuorateError } from '../../wire/errors.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
 import type { Member, NodeState } from '../cluster/backend.ts';
+import { TcpProxy } from './tcp-proxy.ts';
 
 /** The heap belongs to the test, so the nodes do not watch it. The heap meter would also set flags of V8. */
 const { openHeap: _openHeap, ...HOST }: NodeHost = systemHost;

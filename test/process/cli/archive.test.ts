@@ -5,16 +5,16 @@ import path from 'node:path';
 import { expect, test } from 'vitest';
 
 import { QuorateError } from '../../../src/client/index.ts';
-import { filterFilesByKind } from '../../../src/server/restore/archive/archive-directory.ts';
-import { findRanges, readCatalog } from '../../../src/server/restore/archive/catalog.ts';
-import { LocalArchiveDirectory } from '../../../src/server/restore/archive/local-directory.ts';
+import { filterFilesByKind } from '../../../src/restore/archive/archive-directory.ts';
+import { findRanges, readCatalog } from '../../../src/restore/archive/catalog.ts';
+import { LocalArchiveDirectory } from '../../../src/restore/archive/local-directory.ts';
 import {
   type ArchiveCheckpoint,
   pageCheckpoint,
   readLogFile,
-} from '../../../src/server/restore/archive/log-file.ts';
-import { openOfflineDirectory } from '../../../src/server/restore/inspection/offline-directory.ts';
-import { replayDirectory } from '../../../src/server/restore/inspection/replay.ts';
+} from '../../../src/restore/archive/log-file.ts';
+import { openOfflineDirectory } from '../../../src/restore/inspection/offline-directory.ts';
+import { replayDirectory } from '../../../src/restore/inspection/replay.ts';
 import { type Cluster, type Database, startCluster } from '../../support/cluster.ts';
 import { waitFor } from '../../support/harness/wait-for.ts';
 import { report } from '../../support/report.ts';

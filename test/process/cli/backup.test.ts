@@ -5,9 +5,9 @@ import { lstat, mkdir, readdir, readFile, symlink, writeFile } from 'node:fs/pro
 import path from 'node:path';
 import { expect, test } from 'vitest';
 
-import { loadBackupState } from '../../../src/server/restore/backups/new-cluster.ts';
-import { openBackup } from '../../../src/server/restore/backups/read-backup.ts';
-import { WITHOUT_VALUES } from '../../../src/server/restore/inspection/offline-state.ts';
+import { loadBackupState } from '../../../src/restore/backups/new-cluster.ts';
+import { openBackup } from '../../../src/restore/backups/read-backup.ts';
+import { WITHOUT_VALUES } from '../../../src/restore/inspection/offline-state.ts';
 import { SNAPSHOT_CHUNK_BYTES } from '../../../src/storage/index.ts';
 import { ADMIN_REQUEST_HEADER } from '../../../src/wire/versions.ts';
 import { startCluster } from '../../support/cluster.ts';

@@ -11,11 +11,11 @@ import { createStateMachine } from '../../../src/kv/index.ts';
 import {
   checkNodeCanStart,
   openOfflineDirectory,
-} from '../../../src/server/restore/inspection/offline-directory.ts';
+} from '../../../src/restore/inspection/offline-directory.ts';
 import { Machine } from '../../support/faults/machine.ts';
 import { buildMachineFaults } from '../../support/faults/machine-faults.ts';
 import { put, Store } from '../../unit/kv/store.ts';
-import { backupOf } from '../../unit/server/restore/backups/backup-files.ts';
+import { backupOf } from '../../unit/restore/backups/backup-files.ts';
 import { quorate } from './cli-process.ts';
 
 const MEMBERS = ['n1', 'n2', 'n3'];

@@ -4,10 +4,10 @@ import path from 'node:path';
 import { describe, expect, test } from 'vitest';
 
 import { OPS } from '../../../src/ops/index.ts';
-import { LocalArchiveDirectory } from '../../../src/server/restore/archive/local-directory.ts';
-import { readLogFile } from '../../../src/server/restore/archive/log-file.ts';
-import { encodeLogPage } from '../../../src/server/restore/archive/log-page.ts';
-import { openBackup } from '../../../src/server/restore/backups/read-backup.ts';
+import { LocalArchiveDirectory } from '../../../src/restore/archive/local-directory.ts';
+import { readLogFile } from '../../../src/restore/archive/log-file.ts';
+import { openBackup } from '../../../src/restore/backups/read-backup.ts';
+import { encodeLogPage } from '../../../src/server/recovery/log-page.ts';
 import { decodeIdentity, encodeIdentity, IDENTITY_FILE } from '../../../src/storage/directory/identity.ts';
 import { releaseForFeatureLevel } from '../../../src/wire/versions.ts';
 import { type Cluster, planCluster, startCluster } from '../../support/cluster.ts';

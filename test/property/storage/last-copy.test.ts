@@ -2,11 +2,11 @@ import { tmpdir } from 'node:os';
 import { expect, test } from 'vitest';
 
 import { createStateMachine } from '../../../src/kv/index.ts';
+import { openOfflineDirectory } from '../../../src/restore/inspection/offline-directory.ts';
+import { offlineStateOptions } from '../../../src/restore/inspection/offline-state.ts';
+import { salvageState } from '../../../src/restore/inspection/salvage.ts';
 import { applyEntry } from '../../../src/server/maintenance/snapshots/restore.ts';
-import { openOfflineDirectory } from '../../../src/server/restore/inspection/offline-directory.ts';
-import { offlineStateOptions } from '../../../src/server/restore/inspection/offline-state.ts';
-import { salvageState } from '../../../src/server/restore/inspection/salvage.ts';
-import { LAST, putAt, survivorDirectory } from '../../unit/server/restore/inspection/survivor.ts';
+import { LAST, putAt, survivorDirectory } from '../../unit/restore/inspection/survivor.ts';
 import { CORRUPTIONS, corruptCopies, fingerprint } from './corrupt-files.ts';
 
 function digestAt(index: number): unknown {

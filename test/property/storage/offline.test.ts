@@ -1,11 +1,11 @@
 /** @module-tag long */
 import { expect, test } from 'vitest';
 
-import { listLog } from '../../../src/server/restore/inspection/log-listing.ts';
+import { listLog } from '../../../src/restore/inspection/log-listing.ts';
 import {
   checkNodeCanStart,
   openOfflineDirectory,
-} from '../../../src/server/restore/inspection/offline-directory.ts';
+} from '../../../src/restore/inspection/offline-directory.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import { openLogIn } from '../../unit/storage/fixtures.ts';
 import { CORRUPTIONS, closedDirectory, corruptCopies, fingerprint } from './corrupt-files.ts';

@@ -3,7 +3,7 @@ import type {
   ArchiveDirectory,
   ArchivedSnapshot,
   FileStamp,
-} from '../../../src/server/restore/archive/archive-directory.ts';
+} from '../../../src/restore/archive/archive-directory.ts';
 import type { SnapshotManifest } from '../../../src/storage/index.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 

@@ -17,7 +17,7 @@ export const ARCHIVE: readonly Mutant[] = [
   {
     name: 'archive-whole-last-entry',
     effect: 'A restore to the revision before a deletion has the deletion, if both are in one log entry.',
-    file: 'src/server/restore/archive/restore-point.ts',
+    file: 'src/restore/archive/restore-point.ts',
     find: 'machine.stopAtRevision(lastRevision);',
     replace: '',
     detector: WITH_ARCHIVE,
@@ -25,12 +25,12 @@ export const ARCHIVE: readonly Mutant[] = [
   {
     name: 'archive-gap-skipped',
     effect: 'A restore continues behind a gap in the archive, and silently lacks the writes in it.',
-    file: 'src/server/restore/archive/catalog.ts',
+    file: 'src/restore/archive/catalog.ts',
     find: 'if (!containsPosition(file, last)) continue;',
     replace: 'if (file.last.index < last.index) continue;',
     also: [
       {
-        file: 'src/server/restore/archive/restore-point.ts',
+        file: 'src/restore/archive/restore-point.ts',
         find: 'if (isDone() || entry.index !== machine.appliedIndex + 1) continue;',
         replace:
           'if (isDone() || entry.index <= machine.appliedIndex) continue; ' +

@@ -398,15 +398,15 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     name: 'kv-restore-repeats-revisions',
     effect:
       'A restored cluster continues the revisions of the old one. A token or revision from after the backup is used again for another write.',
-    file: 'src/server/restore/backups/restored-directories.ts',
+    file: 'src/server/recovery/restored-directories.ts',
     find: 'if (isClockPlausible) return ofTime;',
     replace: 'if (isClockPlausible) return old + 1;',
-    detector: { test: 'test/unit/server/restore/backups/restoring.test.ts' },
+    detector: { test: 'test/unit/restore/backups/restoring.test.ts' },
   },
   {
     name: 'kv-restore-constant-jump',
     effect: 'Two restores of one backup issue the same revisions and tokens.',
-    file: 'src/server/restore/backups/restored-directories.ts',
+    file: 'src/server/recovery/restored-directories.ts',
     find: 'if (isClockPlausible) return ofTime;',
     replace: 'if (isClockPlausible) return old + 1e12;',
     detector: { simulator: { load: 'light', kinds: ['restored-backup'] } },

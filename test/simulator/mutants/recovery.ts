@@ -5,14 +5,14 @@
 import type { Detector, Mutant } from './mutant.ts';
 
 const SIMULATED: Detector = { simulator: { minutes: 0.6, load: 'light', kinds: ['recover'] } };
-const PROCEDURE: Detector = { test: 'test/unit/server/restore/recovery/procedure.test.ts' };
+const PROCEDURE: Detector = { test: 'test/unit/restore/recovery/procedure.test.ts' };
 
 export const RECOVERY: readonly Mutant[] = [
   {
     name: 'recovery-position-read-before-retiring',
     effect:
       'A survivor that got more entries before it retired is passed over, and they are lost without a warning.',
-    file: 'src/server/restore/recovery/procedure.ts',
+    file: 'src/restore/recovery/procedure.ts',
     find: 'const chosen = requireRecoverable(assessment, this.#options);',
     replace:
       'requireRecoverable(assessment, this.#options); const chosen = assessRecovery(this.#participants).chosen;',
@@ -30,7 +30,7 @@ export const RECOVERY: readonly Mutant[] = [
   {
     name: 'recovery-choice-by-index',
     effect: 'The long log of a deposed leader is chosen, and the writes of its recovered cluster are lost.',
-    file: 'src/server/restore/recovery/assessment.ts',
+    file: 'src/restore/recovery/assessment.ts',
     find: 'return one.term - other.term || one.index - other.index;',
     replace: 'return one.index - other.index;',
     detector: PROCEDURE,
@@ -39,7 +39,7 @@ export const RECOVERY: readonly Mutant[] = [
     name: 'recovery-half-of-joint-membership',
     effect:
       'During a change of voters, a recovery promises no loss although the old voters can have committed more.',
-    file: 'src/server/restore/recovery/assessment.ts',
+    file: 'src/restore/recovery/assessment.ts',
     find: 'voterLists.flat().every(',
     replace: 'voterLists.map(([first = []]) => first).every(',
     detector: PROCEDURE,
@@ -48,7 +48,7 @@ export const RECOVERY: readonly Mutant[] = [
     name: 'recovery-only-committed-entries',
     effect:
       'The last acknowledged writes are lost, because the survivor had not heard that they were committed.',
-    file: 'src/server/restore/recovery/bootstrap-recovered-cluster.ts',
+    file: 'src/server/recovery/bootstrap-recovered-cluster.ts',
     find: 'for (const entry of entries) applyEntry(machine, entry);',
     replace:
       "for (const entry of entries) applyEntry(machine, entry.index > log.recovered.commitHint ? { ...entry, kind: 'noop' } : entry);",
@@ -57,7 +57,7 @@ export const RECOVERY: readonly Mutant[] = [
   {
     name: 'recovery-initial-member-forgotten',
     effect: 'While the initial member is down, a repeated command bootstraps a second recovered cluster.',
-    file: 'src/server/restore/recovery/assessment.ts',
+    file: 'src/restore/recovery/assessment.ts',
     find: 'const initialMembers = new Set(survivors.flatMap((each) => initialMemberOf(each) ?? []));',
     replace: 'const initialMembers = new Set();',
     detector: PROCEDURE,
@@ -65,7 +65,7 @@ export const RECOVERY: readonly Mutant[] = [
   {
     name: 'recovery-constant-jump',
     effect: 'A recovered cluster repeats revisions and tokens that the old site has issued meanwhile.',
-    file: 'src/server/restore/recovery/bootstrap-recovered-cluster.ts',
+    file: 'src/server/recovery/bootstrap-recovered-cluster.ts',
     find: 'revision: firstRevision(machine.revision, clock),',
     replace: 'revision: machine.revision + 1,',
     detector: { firstSeed: 2, ...SIMULATED },
@@ -99,7 +99,7 @@ export const RECOVERY: readonly Mutant[] = [
     name: 'recovery-asks-only-given-addresses',
     effect:
       'A survivor that is cut off, or was retired earlier, replaces a healthy majority that the command could have asked.',
-    file: 'src/server/restore/recovery/search.ts',
+    file: 'src/restore/recovery/search.ts',
     find: '[...report.clients, ...report.lastClients.map(({ address }) => address)]',
     replace: 'report.clients',
     also: [

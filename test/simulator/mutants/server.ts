@@ -18,7 +18,7 @@ export const SERVER: readonly Mutant[] = [
     file: 'src/server/maintenance/snapshots/on-demand.ts',
     find: 'if (request.id !== null || manifest.last.index < request.through) continue;',
     replace: 'if (request.id !== null) continue;',
-    detector: { test: 'test/unit/server/restore/backups/on-demand.test.ts' },
+    detector: { test: 'test/unit/server/maintenance/snapshots/on-demand.test.ts' },
   },
   {
     name: 'server-bounded-ignores-applied',
@@ -237,10 +237,10 @@ export const SERVER: readonly Mutant[] = [
     name: 'server-restore-believes-checksum-alone',
     effect:
       'Chunks of a snapshot file are only checked as a whole. A restore does not report which chunk is corrupt, and uses its contents.',
-    file: 'src/server/restore/backups/read-backup.ts',
+    file: 'src/restore/backups/read-backup.ts',
     find: 'if (isValidChunk(this.manifest, index, chunk, SNAPSHOT_CHUNK_BYTES)) {',
     replace: 'if (chunk.length === to - from) {',
-    detector: { test: 'test/unit/server/restore/backups/restoring.test.ts' },
+    detector: { test: 'test/unit/restore/backups/restoring.test.ts' },
   },
   {
     name: 'server-second-entry-forgotten',

@@ -5,13 +5,13 @@
 import { EventEmitter } from 'node:events';
 
 import type { LogIndex } from '../../../src/raft/index.ts';
+import { archiveFileName } from '../../../src/restore/archive/archive-directory.ts';
+import { LogArchiver } from '../../../src/restore/archive/log-archiver.ts';
+import { deleteOldFiles } from '../../../src/restore/archive/retention.ts';
 import { READ_BARRIER } from '../../../src/server/admin/node-admin.ts';
 import type { NodeRuntime } from '../../../src/server/node/node-runtime.ts';
 import { readLogPage } from '../../../src/server/protocols/http/serve-log.ts';
-import { archiveFileName } from '../../../src/server/restore/archive/archive-directory.ts';
-import { LogArchiver } from '../../../src/server/restore/archive/log-archiver.ts';
-import { encodeLogPage, type LogPage } from '../../../src/server/restore/archive/log-page.ts';
-import { deleteOldFiles } from '../../../src/server/restore/archive/retention.ts';
+import { encodeLogPage, type LogPage } from '../../../src/server/recovery/log-page.ts';
 import type { SnapshotManifest } from '../../../src/storage/index.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import { MemoryArchiveDirectory, type MemorySnapshot } from '../disk/memory-archive-directory.ts';

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 
 import { createOutput } from '../../../src/cli/command/client-flags.ts';
 import { saveAtomically } from '../../../src/cli/snapshot/atomic-save.ts';
-import { StagingDirectory } from '../../../src/server/restore/backups/staging-directory.ts';
+import { StagingDirectory } from '../../../src/restore/backups/staging-directory.ts';
 import { temporaryDirectory } from '../storage/fixtures.ts';
 import { fakeIo } from './fake-io.ts';
 

@@ -5,17 +5,17 @@ import { expect, test, vi } from 'vitest';
 import { prepareDataDirectory } from '../../../src/cli/demo/data-directory.ts';
 import { runCli } from '../../../src/cli/program.ts';
 import { writeSnapshotFile } from '../../../src/cli/snapshot/snapshot-file.ts';
-import { encodeStateAsBackup } from '../../../src/server/restore/backups/backup-of-state.ts';
-import { restoreNewCluster } from '../../../src/server/restore/backups/new-cluster.ts';
+import { encodeStateAsBackup } from '../../../src/restore/backups/backup-of-state.ts';
+import { restoreNewCluster } from '../../../src/restore/backups/new-cluster.ts';
 import { noncriticalWriteError } from '../../../src/storage/contract/errors.ts';
 import { SnapshotFiles } from '../../../src/storage/snapshots/snapshot-files.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
-import { survivorDirectory } from '../server/restore/inspection/survivor.ts';
+import { survivorDirectory } from '../restore/inspection/survivor.ts';
 import { temporaryDirectory } from '../storage/fixtures.ts';
 import { fakeIo } from './fake-io.ts';
 
-vi.mock(import('../../../src/server/restore/backups/backup-of-state.ts'), { spy: true });
-vi.mock(import('../../../src/server/restore/backups/new-cluster.ts'), { spy: true });
+vi.mock(import('../../../src/restore/backups/backup-of-state.ts'), { spy: true });
+vi.mock(import('../../../src/restore/backups/new-cluster.ts'), { spy: true });
 vi.mock(import('node:fs/promises'), { spy: true });
 
 test('a demo without enough disk space leaves no directory behind', async () => {

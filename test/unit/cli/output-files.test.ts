@@ -7,7 +7,7 @@ import { buildProgram, runCli } from '../../../src/cli/program.ts';
 import { PRIVATE_OUTPUTS } from '../../../src/cli/terminal/private-output.ts';
 import { connect } from '../../../src/client/index.ts';
 import { StoreNode } from '../client/store-node.ts';
-import { survivorDirectory } from '../server/restore/inspection/survivor.ts';
+import { survivorDirectory } from '../restore/inspection/survivor.ts';
 import { temporaryDirectory } from '../storage/fixtures.ts';
 import { fakeIo } from './fake-io.ts';
 

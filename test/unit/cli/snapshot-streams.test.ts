@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 import { runCli } from '../../../src/cli/program.ts';
 import { writeSnapshotFile } from '../../../src/cli/snapshot/snapshot-file.ts';
 import { SnapshotOutput } from '../../../src/cli/snapshot/standard-streams.ts';
-import { survivorDirectory } from '../server/restore/inspection/survivor.ts';
+import { survivorDirectory } from '../restore/inspection/survivor.ts';
 import { temporaryDirectory } from '../storage/fixtures.ts';
 import { fakeIo } from './fake-io.ts';
 

@@ -18,7 +18,7 @@ import { expect, test } from 'vitest';
 import {
   checkNodeCanStart,
   openOfflineDirectory,
-} from '../../../src/server/restore/inspection/offline-directory.ts';
+} from '../../../src/restore/inspection/offline-directory.ts';
 import { openLevelEngine } from '../../../src/storage/disk/level-engine.ts';
 import { LOCAL_DISK } from '../../../src/storage/disk/local-disk.ts';
 import { findDatabaseCorruption } from '../../../src/storage/level-files/read-database.ts';

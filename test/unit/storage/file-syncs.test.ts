@@ -7,7 +7,7 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import { beforeEach, expect, test, vi } from 'vitest';
 
-import { LocalArchiveDirectory } from '../../../src/server/restore/archive/local-directory.ts';
+import { LocalArchiveDirectory } from '../../../src/restore/archive/local-directory.ts';
 import { NodeFileEngine } from '../../../src/storage/disk/file-engine.ts';
 import { openLogIn, temporaryDirectory } from './fixtures.ts';
 import { append, commands, writeToLog } from './log-calls.ts';

@@ -4,11 +4,11 @@ import path from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 
 import { systemClock } from '../../../src/base/system-clock.ts';
-import { readLostState } from '../../../src/server/restore/inspection/lost-state.ts';
+import { readLostState } from '../../../src/restore/inspection/lost-state.ts';
 import { type DataDirectory, openDataDirectory } from '../../../src/storage/index.ts';
 import type { Genesis, InheritedLog } from '../../../src/wire/messages/peer-protocol.ts';
 import { put } from '../kv/store.ts';
-import { genesisWith, putOf } from '../server/restore/inspection/survivor.ts';
+import { genesisWith, putOf } from '../restore/inspection/survivor.ts';
 import { openDirectory, temporaryDirectory } from './fixtures.ts';
 import { append, MEMBERS, writeToLog } from './log-calls.ts';
 

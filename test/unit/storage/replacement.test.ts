@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { hasOtherVoters } from '../../../src/storage/directory/data-loss.ts';
 import { type IdentityRecord, newIdentity } from '../../../src/storage/directory/identity.ts';
 import { memberId } from '../../../src/wire/names/member-id.ts';
-import { survivorDirectory } from '../server/restore/inspection/survivor.ts';
+import { survivorDirectory } from '../restore/inspection/survivor.ts';
 import { openDirectory } from './fixtures.ts';
 
 const LONE = '1'.repeat(32);

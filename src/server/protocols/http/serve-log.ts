@@ -1,5 +1,5 @@
 /**
- * `GET /v1/log?after=INDEX`: sends the committed entries after an index as one page (archive/log-page.ts).
+ * `GET /v1/log?after=INDEX`: sends the committed entries after an index as one page (recovery/log-page.ts).
  * The node first confirms with the leader that it has every acknowledged write. So an empty page proves that
  * nothing was written, and a node that is partitioned fails instead of sending stale data.
  */
@@ -12,12 +12,7 @@ import type { LogIndex } from '../../../raft/contract/types.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { encodedEntriesBytes } from '../../../wire/log/entry-codec.ts';
 import type { CommittedEntries, NodeAdmin } from '../../admin/node-admin.ts';
-import {
-  encodeLogPage,
-  isSamePosition,
-  type LogPage,
-  pageEndPosition,
-} from '../../restore/archive/log-page.ts';
+import { encodeLogPage, isSamePosition, type LogPage, pageEndPosition } from '../../recovery/log-page.ts';
 import type { HttpExchange } from './exchange.ts';
 import { sendBody } from './responses.ts';
 

@@ -9,14 +9,10 @@
 import type { KvRecord, Revision, StateLimits } from '../../../../src/kv/index.ts';
 import { ALL_IN_MEMORY, createStateMachine } from '../../../../src/kv/index.ts';
 import type { Entry } from '../../../../src/raft/index.ts';
+import { type ArchiveRange, findRanges, readCatalog } from '../../../../src/restore/archive/catalog.ts';
+import { loadRestorePoint } from '../../../../src/restore/archive/restore-point.ts';
 import { applyEntry } from '../../../../src/server/maintenance/snapshots/restore.ts';
-import {
-  type ArchiveRange,
-  findRanges,
-  readCatalog,
-} from '../../../../src/server/restore/archive/catalog.ts';
-import { type LogPage, pageEndPosition } from '../../../../src/server/restore/archive/log-page.ts';
-import { loadRestorePoint } from '../../../../src/server/restore/archive/restore-point.ts';
+import { type LogPage, pageEndPosition } from '../../../../src/server/recovery/log-page.ts';
 import { QuorateError } from '../../../../src/wire/errors.ts';
 import { FEATURE_LEVELS } from '../../../../src/wire/versions.ts';
 import { MemoryArchiveDirectory } from '../../disk/memory-archive-directory.ts';

@@ -2,7 +2,7 @@
  * The checks that hold however many histories a cluster has. They apply from the start to the end of every
  * run.
  */
-import type { RestoredCluster } from '../../../../src/server/restore/backups/restored-directories.ts';
+import type { RestoredCluster } from '../../../../src/server/recovery/restored-directories.ts';
 import { MonotonicClientViews } from '../../invariants/histories/client-views.ts';
 import { ClusterCreation, type ClusterCreationFacts } from '../../invariants/histories/cluster-creation.ts';
 import { CommittedEntriesPreserved } from '../../invariants/histories/committed-entries-preserved.ts';

@@ -1,5 +1,5 @@
 /**
- * Saves backups and restores them with the product's code (server/restore/backups/restored-directories.ts). A
+ * Saves backups and restores them with the product's code (server/recovery/restored-directories.ts). A
  * backup is the committed log up to some index; replaying it gives the state that `quorate snapshot save`
  * would have written.
  */
@@ -10,7 +10,7 @@ import type { Entry, Membership } from '../../../../src/raft/index.ts';
 import {
   type RestoredCluster,
   restoreIntoDirectories,
-} from '../../../../src/server/restore/backups/restored-directories.ts';
+} from '../../../../src/server/recovery/restored-directories.ts';
 import { type DataDirectory, openDataDirectory } from '../../../../src/storage/index.ts';
 import { batchOf } from '../../../../src/wire/log/envelope.ts';
 import { formatEndpoint } from '../../../../src/wire/names/endpoints.ts';

@@ -4,9 +4,9 @@
  */
 
 import type { SurvivorReport } from '../../../../src/admin/survivor-report.ts';
-import type { RecoveryAssessment } from '../../../../src/server/restore/recovery/assessment.ts';
-import { type RecoveryDeps, recover } from '../../../../src/server/restore/recovery/procedure.ts';
-import { parseRecoveryRequest, type RecoveryRequest } from '../../../../src/server/restore/recovery/steps.ts';
+import type { RecoveryAssessment } from '../../../../src/restore/recovery/assessment.ts';
+import { type RecoveryDeps, recover } from '../../../../src/restore/recovery/procedure.ts';
+import { parseRecoveryRequest, type RecoveryRequest } from '../../../../src/server/recovery/steps.ts';
 import { QuorateError } from '../../../../src/wire/errors.ts';
 import { formatEndpoint } from '../../../../src/wire/names/endpoints.ts';
 import type { Kernel } from '../../kernel/kernel.ts';
