@@ -1,5 +1,5 @@
 /**
- * The measured figures that README.md quotes. Each stands in one page of docs, with its date and its method.
+ * The measured figures that README.md quotes. Each stands in one page of docs, with its method.
  * This file reads it there, and has the words around it in the README.
  */
 import { readText } from '../../tidy/repository.ts';
