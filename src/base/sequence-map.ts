@@ -3,9 +3,9 @@
  *
  * A built-in Map is slow for this use. When it is constantly filled and emptied, V8 keeps replacing its hash
  * table, and each old table points to its successor. Once one table reaches the old generation, it keeps all
- * later tables alive until the next full collection. As a result, the garbage collector copied a hundred
- * times the live data, five times a second. This class reuses one table instead, and keeps at least half of
- * its slots free:
+ * later tables alive until the next full collection. The garbage collector then copies a hundred times the
+ * live data, five times a second. This class reuses one table instead, and keeps at least half of its slots
+ * free:
  *
  *   slot     0     1     2     3     4     5     6     7        the slot is the key modulo the number of slots
  *   key     24                      20    21    22              28 would collide with 20 and go to `#overflow`

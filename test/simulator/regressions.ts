@@ -3,12 +3,12 @@ export interface Regression {
   readonly minutes: number;
   readonly size?: number;
   readonly load?: 'light' | 'heavy';
-  /** `never` for seeds that were found before the simulator had snapshots. */
+  /** `never` for seeds that were recorded without snapshots. */
   readonly snapshots?: 'never';
   readonly watches?: 'never';
-  /** `never` for seeds that were found before the simulator had locks. */
+  /** `never` for seeds that were recorded without locks. */
   readonly locks?: 'often' | 'never';
-  /** `never` for seeds that were found before the faults of generate-extra-faults.ts existed. */
+  /** `never` for seeds that were recorded without the faults of generate-extra-faults.ts. */
   readonly extras?: 'often' | 'never';
   readonly reads?: 'every';
   readonly protocols?: 'all';

@@ -3,8 +3,8 @@
  *
  * V8 runs a full garbage collection whenever the heap has grown by a percentage that V8 chooses. Each full
  * collection blocks the node for 10 to 40 ms. Under light load the percentage is small, and buffers for
- * network frames and values count as growth. With the defaults, a node was blocked every two seconds at 500
- * puts per second, and twice per second while it sent its log to a follower. This file instead lets the heap
+ * network frames and values count as growth. With the defaults, a node is blocked every two seconds at 500
+ * puts per second, and twice per second while it sends its log to a follower. This file instead lets the heap
  * grow by a fixed number of bytes, with a lower and an upper limit on the percentage:
  *
  *   in use    16 MiB   64 MiB   256 MiB   2 GiB

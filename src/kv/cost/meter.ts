@@ -45,7 +45,7 @@ const FULL_STEP_US = 16;
 export const YIELD_THRESHOLD_US = 8_192;
 /**
  * A page of a scan or of watch events ends after waiting this long for values on disk, because the node does
- * nothing else meanwhile. On a network volume, that is about five values, and a full page took 400 ms.
+ * nothing else meanwhile. On a network volume, that is about five values, whereas a full page takes 400 ms.
  */
 export const MAX_PAGE_DISK_WAIT_US = 8_000;
 /** The most that one read is charged for waiting, so that no principal pays for a pause of the process. */

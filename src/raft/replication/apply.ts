@@ -6,7 +6,7 @@ import type { RaftState } from '../state/raft-state.ts';
 
 /**
  * Size of one storage read of entries to apply, as a multiple of `maxAppendBytes`. With smaller reads, a
- * restart with a million keys took 10 % longer.
+ * restart with a million keys takes 10 % longer.
  */
 const APPLY_FETCH_SIZE_FACTOR = 8;
 

@@ -19,8 +19,8 @@ const GIB = 1_024 * MIB;
  *   memory of the host or container   256 MiB   1 GiB    2 GiB     3 GiB or more
  *   budget                               40 MiB    64 MiB   576 MiB   1 GiB
  *
- * The first 896 MiB are set aside for overhead. In a 1 GiB container, a node that was busy with large values
- * used up to 900 MiB besides the values, mostly memory that V8 and LevelDB had not released yet
+ * The first 896 MiB are set aside for overhead. In a 1 GiB container, a node that is busy with large values
+ * uses up to 900 MiB besides the values, mostly memory that V8 and LevelDB have not released yet
  * (docs/internals/bounds.md). Values get half of the rest; the other half is for keys and the page cache.
  */
 export function memoryBudgetFor(memoryBytes: number): number {

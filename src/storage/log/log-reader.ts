@@ -16,8 +16,8 @@ import { readBlockAt, readBlocks } from './log-records.ts';
 
 /**
  * Minimum number of bytes to read at once from consecutive blocks. Small writes create blocks of a single
- * entry, and reading those one by one took most of a restart's time. Verifying this many bytes takes about
- * 2 ms.
+ * entry, and reading those one by one would take most of a restart's time. Verifying this many bytes takes
+ * about 2 ms.
  */
 const PAGE_BYTES = 64 * 1024;
 /**

@@ -7,8 +7,8 @@
  *   b1 b11 s20 │ b21 s25 │ b26 s26 │ …
  *
  * With this layout, the keys of each write sort after those of earlier writes, so LevelDB has no overlapping
- * tables to merge. With one fixed key for the state record, all tables overlapped, and LevelDB wrote the log
- * 2.4 times.
+ * tables to merge. With one fixed key for the state record, all tables would overlap, and LevelDB would write
+ * the log 2.4 times.
  */
 import type { LogIndex } from '../../raft/contract/types.ts';
 import type { EngineRecord, KeyValueEngine } from '../contract/interfaces.ts';

@@ -1,7 +1,7 @@
 /**
  * Closes connections that send their data in thousands of small pieces: the chunks of an HTTP/1.1 body, or
  * TLS records. Node.js handles all pieces that have arrived in one turn, and a piece of one byte costs as
- * much as one of a kilobyte. Four connections with such pieces blocked a node for 0.4 s.
+ * much as one of a kilobyte. Without a limit, four connections with such pieces block a node for 0.4 s.
  */
 import type { Duplex } from 'node:stream';
 import { TLSSocket } from 'node:tls';

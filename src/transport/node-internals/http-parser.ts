@@ -1,7 +1,7 @@
 /**
  * Hooks into Node's HTTP/1.1 parser. The parser reads all that has arrived in one turn, and one read can hold
- * thousands of requests, or ten thousand chunks of a body. Forty connections with such chunks blocked a node
- * for seconds. Node.js has no public way to observe or stop the parser, so these functions wrap its
+ * thousands of requests, or ten thousand chunks of a body. Forty connections with such chunks can block a
+ * node for seconds. Node.js has no public way to observe or stop the parser, so these functions wrap its
  * callbacks.
  */
 import { IncomingMessage } from 'node:http';

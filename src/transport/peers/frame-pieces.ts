@@ -20,8 +20,8 @@ export const MAX_UNFRAGMENTED_FRAME_BYTES = 18 * 1024;
 const PIECE_BYTES = 16 * 1024;
 /**
  * The minimum size of each received piece of a split frame, except the last piece. The limit protects against
- * a malicious sender: each piece takes about 100 extra bytes of memory, and one frame sent in one-byte pieces
- * took 410 MB. All versions of Quorate send pieces of `PIECE_BYTES`, well above this minimum.
+ * a malicious sender: each piece takes about 100 extra bytes of memory, so one frame sent in one-byte pieces
+ * would take 410 MB. All versions of Quorate send pieces of `PIECE_BYTES`, well above this minimum.
  */
 const MIN_PIECE_BYTES = 1024;
 

@@ -44,9 +44,9 @@ export interface AttackContext<Size = AnySize> {
 
 export interface Attack<Size = AnySize> {
   readonly title: string;
-  /** The size that crashed a node or blocked other clients before the fix. */
+  /** A size that would crash a node or block other clients if the node did not limit such requests. */
   readonly full: Size;
-  /** A size that did the same to nodes with a small heap. Absent if that takes a minute. */
+  /** A size that would do the same to nodes with a small heap. Absent if that takes a minute. */
   readonly small?: Size;
   /** Additional arguments of `quorate start`, for the small size. */
   readonly nodeArgs?: readonly string[];

@@ -192,7 +192,7 @@ test('if the holder is killed, all processes of its command end too', async () =
 
 test('without any executables on the PATH, a command that cannot be run is a usage error and frees the lock', async () => {
   await withCluster(async (_, db, lock) => {
-    // In its own process group, because a defect once killed the holder's whole group here.
+    // In its own process group, so that the test survives if the holder wrongly kills its whole group.
     const options = { detached: true, stdio: 'ignore', env: { PATH: '/nowhere' } } as const;
     const holder = spawn(process.execPath, [MAIN, ...lock, '--', ''], options);
     expect(await once(holder, 'exit')).toEqual([2, null]);

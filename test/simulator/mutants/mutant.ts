@@ -11,7 +11,7 @@ export interface SimulatorDetector {
   /** If given, only a violation of this invariant counts, which shows that the invariant can fail. */
   readonly invariant?: string;
   /**
-   * The seed at which the run begins, because it has once found the mutant. That only saves time: the
+   * The seed at which the run begins, because it is likely to find the mutant. That only saves time: the
    * following seeds are tried too.
    */
   readonly firstSeed?: number;

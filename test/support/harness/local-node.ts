@@ -37,7 +37,7 @@ export const MAIN = fileURLToPath(new URL('../../../dist/bin/quorate.js', import
 const ONE_V8_THREAD = '--v8-pool-size=1';
 /** The process must be in the control group before it starts, because Node chooses its memory limits then. */
 const ENTER_AND_RUN = 'echo $$ > "$0/cgroup.procs" && exec "$@"';
-/** On a machine with thirty other processes, a node under load needed more than a second to answer. */
+/** On a busy machine, a node under load can need more than a second to answer. */
 const STATUS_TIMEOUT_MS = 10_000;
 
 /** One real `quorate start` process with its arguments, so that it can be restarted. */

@@ -5,8 +5,8 @@ const POLL_MS = 10;
  */
 const POLL_SHARE = 0.02;
 /**
- * A generous timeout, not a bound that tests assert. Most waits include the start of a process, which took up
- * to ten seconds on two cores shared with twenty other processes.
+ * A generous timeout, not a bound that tests assert. Most waits include the start of a process, which can
+ * take ten seconds on two busy cores.
  */
 const WAIT_TIMEOUT_MS = 30_000;
 

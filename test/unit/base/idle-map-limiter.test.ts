@@ -14,7 +14,7 @@ setFlagsFromString('--expose-gc');
 const collectGarbage: () => void = runInNewContext('gc');
 
 const MIB = 1024 * 1024;
-/** With 1,024 entries at once, each map had a capacity of 32 KiB, which is 37 MiB together. */
+/** With 1,024 entries at once, each map grows to a capacity of 32 KiB, which is 37 MiB together. */
 const MAPS = 1_200;
 const AT_ONCE = 1_024;
 

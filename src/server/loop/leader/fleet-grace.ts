@@ -16,8 +16,8 @@
 import type { Millis } from '../../../base/clock.ts';
 
 /**
- * In a rolling restart with 2,000 TLS clients on two cores, live leases were up to 80 s overdue, and a
- * maximum of 60 s deleted 487 of them.
+ * In a rolling restart with 2,000 TLS clients on two cores, live leases are up to 80 s overdue, so a maximum
+ * of 60 s would delete hundreds of them.
  */
 export const MAX_OVERDUE_MS = 120_000;
 const OVERDUE_PER_CLIENT_MS = 60;
@@ -36,7 +36,7 @@ const GRACE_PER_RECONNECT_MS = 2_000;
  * has to succeed.
  */
 const BASE_GRACE_MS = 7_000;
-/** With 2,000 clients on two cores, renewals were up to 7 s late after the loss of a node. */
+/** With 2,000 clients on two cores, renewals are up to 7 s late after the loss of a node. */
 const GRACE_PER_CLIENT_MS = 3;
 export const MAX_GRACE_MS = 17_000;
 /** The time that a regularly renewed 10 s lease has left when the leader notices the loss of a peer. */

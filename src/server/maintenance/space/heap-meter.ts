@@ -16,7 +16,7 @@ import type { FullGcStats, HeapMeter } from '../../runtime/host/node-host.ts';
 const HEAP_SHARE = 1 / 2;
 /**
  * The share with less than `SMALL_MEMORY_BYTES`, where Node.js itself takes much of the other half. With half
- * of 128 MiB, a node ran out of memory before it rejected writes.
+ * of 128 MiB, a node runs out of memory before it rejects writes.
  */
 const SMALL_HEAP_SHARE = 3 / 8;
 const SMALL_MEMORY_BYTES = 1_024 ** 3;
@@ -27,8 +27,8 @@ const SMALL_MEMORY_BYTES = 1_024 ** 3;
 const YOUNG_BYTES = 48 * 1_024 * 1_024;
 /**
  * The most bytes that one minor garbage collection moves to V8's old generation. The heap limit leaves this
- * much free. With less room, V8 stops the process for each whole full collection, which took over 100 ms with
- * a 64 MiB heap.
+ * much free. With less room, V8 stops the process for each whole full collection, which takes over 100 ms
+ * with a 64 MiB heap.
  */
 const MAX_PROMOTED_BYTES = YOUNG_BYTES / 3;
 /**

@@ -16,7 +16,7 @@ export const RESOURCES = {
   keys: { title: 'keys', slack: 0, cycles: false },
 } as const;
 const NOISE_SHARE = 0.1;
-/** Until then a program may still be opening its connections, which took 20 s on a busy machine. */
+/** Until then a program may still be opening its connections, which can take 20 s on a busy machine. */
 const WARM_UP_MS = 60_000;
 
 export type Resource = keyof typeof RESOURCES;

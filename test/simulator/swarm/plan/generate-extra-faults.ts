@@ -1,7 +1,7 @@
 /**
- * Generates the "extra" kinds of faults, which were added after many seeds had been recorded as regression
- * tests. Each extra kind has its own random stream, so it does not change the other faults that a seed
- * produces. The older regression seeds run with the extra kinds turned off.
+ * Generates the "extra" kinds of faults. Each extra kind has its own random stream, so it does not change the
+ * other faults that a seed produces. A regression seed that was recorded without them therefore keeps its
+ * history, as long as they are turned off.
  */
 import type { RuntimeTuning } from '../../../../src/server/config/runtime-tuning.ts';
 import type { RandomSource, RandomStream } from '../../kernel/random.ts';

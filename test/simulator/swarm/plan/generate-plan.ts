@@ -44,31 +44,29 @@ export interface PlanOptions {
    */
   readonly load?: 'full' | 'light' | 'heavy';
   /**
-   * `never` turns snapshots off, to reproduce seeds that were recorded before the simulator had snapshots.
+   * `never` turns snapshots off, to reproduce seeds that were recorded without them.
    * @default 'often'
    */
   readonly snapshots?: 'often' | 'never';
   /**
    * The consistency levels of reads. `plain` uses only linearizable and local reads, and `every` adds reads
-   * with bounded staleness. `plain` reproduces seeds that were recorded before bounded staleness existed.
+   * with bounded staleness. `plain` reproduces seeds that were recorded without those.
    * @default 'every' in 30 % of the seeds; 'plain' if `extras` is 'never'
    */
   readonly reads?: 'every' | 'plain';
   /**
-   * `never` leaves out the watchers, to reproduce seeds that were recorded before the simulator had watches.
+   * `never` leaves out the watchers, to reproduce seeds that were recorded without them.
    * @default 'often'; 'never' if `snapshots` is 'never'
    */
   readonly watches?: 'often' | 'never';
   /**
-   * `never` leaves out the lock clients, to reproduce seeds that were recorded before the simulator had
-   * locks.
+   * `never` leaves out the lock clients, to reproduce seeds that were recorded without them.
    * @default 'often'; 'never' if `watches` is 'never'
    */
   readonly locks?: 'often' | 'never';
   /**
    * `never` omits the fault kinds in generate-extra-faults.ts, generate-lifecycle-faults.ts,
-   * generate-zones.ts and generate-impairments.ts, to reproduce seeds that were recorded before these kinds
-   * existed.
+   * generate-zones.ts and generate-impairments.ts, to reproduce seeds that were recorded without these kinds.
    * @default 'often'; 'never' if `locks` is 'never'
    */
   readonly extras?: 'often' | 'never';

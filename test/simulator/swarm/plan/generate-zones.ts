@@ -1,6 +1,6 @@
 /**
- * Generates the zones of a run and their faults. They have their own random streams, so a seed without zones
- * is as it was before the simulator had them.
+ * Generates the zones of a run and their faults. They have their own random streams, so they do not change
+ * the history of a seed without zones.
  */
 import type { RuntimeTuning } from '../../../../src/server/config/runtime-tuning.ts';
 import type { RandomSource, RandomStream } from '../../kernel/random.ts';
