@@ -1,5 +1,6 @@
 import { NodeAccess } from '../../src/server/access/authentication/node-access.ts';
-import { NodeAdmin, type NodeAdminDeps } from '../../src/server/admin/node-admin.ts';
+import { NodeAdmin } from '../../src/server/admin/node-admin.ts';
+import type { NodeAdminDeps } from '../../src/server/admin/node-admin-deps.ts';
 import { systemHost } from '../../src/server/node/system-host.ts';
 import { RecentEvents } from '../../src/server/runtime/events/recent-events.ts';
 import { QuorateError } from '../../src/wire/errors.ts';

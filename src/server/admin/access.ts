@@ -1,13 +1,17 @@
 /**
- * Changes the users, roles, tokens and revocations (docs/operate/security.md), and tells a caller its
- * permissions.
+ * Reads and changes the users, roles, tokens and revocations (docs/operate/security.md), and tells a caller
+ * its permissions.
  */
 import type { KvClient } from '../../api/local-client.ts';
+import type { AccessState } from '../../kv/access/access-state.ts';
 import { MAX_ACCESS_BYTES } from '../../kv/access/access-table.ts';
 import { encodeChanges, isChangeList } from '../../kv/access/change-codec.ts';
 import type { AccessChange } from '../../kv/access/changes.ts';
-import { invalidArgumentError } from '../../wire/errors.ts';
+import type { AccessPermission } from '../../kv/access/required-permissions.ts';
+import type { SenderIdentity } from '../../kv/contract/principal.ts';
+import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import type { RouteHandler } from './handler.ts';
+import type { AdminCaller, NodeAdmin } from './node-admin.ts';
 
 export const handleAccessChange: RouteHandler<'changeAccess'> = async (
   { ifRevision = 0, timeoutMs },
@@ -48,13 +52,39 @@ export async function changeAccess(
   return response.accessRevision;
 }
 
+/**
+ * Resolves with rules that include every change that was acknowledged before the call. It checks no
+ * permission.
+ */
+export async function readAccess(
+  admin: NodeAdmin,
+  { principal }: AdminCaller,
+  timeoutMs: number,
+): Promise<AccessState> {
+  await admin.catchUp(timeoutMs);
+  // One read barrier releases many callers, and each may go on to list thousands of names.
+  await admin.node.waitForLongStep(principal);
+  const { state } = admin.node.access;
+  if (state === null) throw new Error('a read was served before the access rules were loaded');
+  return state;
+}
+
 /** A range is `[start, end)` in Base64, and `end` is null if it has none. */
 export const handlePermissions: RouteHandler<'permissions'> = async (_params, { admin, caller }) => {
   await admin.node.waitForLongStep(caller.principal);
-  const permissions = admin.permissionsOf(caller).map((each) => {
+  const permissions = permissionsOf(admin, caller).map((each) => {
     if (!('keys' in each)) return each;
     const { start, end } = each.keys;
     return { permission: each.permission, start: btoa(start), end: end === null ? null : btoa(end) };
   });
   return { principal: caller.principal, permissions };
 };
+
+/** Returns the sender's permissions by this node's rules. Throws UNAVAILABLE while the node has none. */
+function permissionsOf(admin: NodeAdmin, sender: SenderIdentity): readonly AccessPermission[] {
+  const { state } = admin.node.access;
+  if (state === null) {
+    throw new QuorateError('UNAVAILABLE', 'this node has not loaded the access rules yet; use another node');
+  }
+  return state.permissionsOf(sender)?.granted ?? [{ permission: 'all' }];
+}

@@ -2,8 +2,11 @@
 import { Transform } from 'node:stream';
 
 import { invalidArgumentError, isErrorCode, QuorateError } from '../../wire/errors.ts';
+import { errorFromFailure } from '../../wire/messages/failure-to-error.ts';
+import type { PinnedSnapshot } from '../maintenance/snapshots/on-demand.ts';
 import { backupLength, encodeBackup } from '../recovery/backup-file.ts';
 import type { AdminRequest, RouteHandler } from './handler.ts';
+import type { AdminCaller, NodeAdmin } from './node-admin.ts';
 
 /**
  * The minimum download rate of a backup: 4 MiB in two minutes. Slower clients are disconnected, because only
@@ -15,10 +18,10 @@ const MIN_DOWNLOAD_RATE: MinRate = { bytes: 4 * 1024 * 1024, everyMs: 120_000 };
 /** Only the client knows whether a backup has reached its disk, and whether it is still there. */
 export const handleBackupReport: RouteHandler<'reportBackup'> = async (params, { admin }) => {
   const { outcome, everyMs = null, archivesLog, archivedIndex } = params;
-  if (outcome === 'saved') await admin.recordBackupTime(everyMs, archivesLog);
+  if (outcome === 'saved') await admin.backups.recordSaved(everyMs, archivesLog);
   else if (outcome === 'archiving') admin.node.runtime()?.pinLog(archivedIndex);
-  else if (outcome === 'usable') admin.backupJobs.recordFailure(null, admin.status().uptimeMs);
-  else if (isErrorCode(outcome)) admin.backupJobs.recordFailure(outcome, admin.status().uptimeMs);
+  else if (outcome === 'usable') admin.backups.jobs.recordFailure(null, admin.status().uptimeMs);
+  else if (isErrorCode(outcome)) admin.backups.jobs.recordFailure(outcome, admin.status().uptimeMs);
   else throw invalidArgumentError('"outcome" must be saved, archiving, usable or an error code');
   return {};
 };
@@ -47,7 +50,7 @@ export async function saveBackup(
   save: (backup: BackupStream) => Promise<void>,
 ): Promise<void> {
   await admin.runAudited(caller, 'snapshot', 'all keys', async () => {
-    const snapshot = await admin.takeSnapshot(caller, timeoutMs);
+    const snapshot = await takeSnapshot(admin, caller, timeoutMs);
     try {
       const { wallClock, originalClusters, leaderlessMs } = admin.status();
       // A node without a leader has had the same state since it lost the last one.
@@ -55,7 +58,7 @@ export async function saveBackup(
       const manifest = {
         ...snapshot.manifest,
         originalClusters,
-        restoredFrom: admin.restoredFrom,
+        restoredFrom: admin.backups.restoredFrom,
         stateAtMs,
       };
       const pieces = encodeBackup(manifest, async (chunk) => {
@@ -67,8 +70,39 @@ export async function saveBackup(
       snapshot.release();
     }
     // A local snapshot may be of any age, so it must not silence the alert for overdue backups.
-    if (timeoutMs !== 'local' && !confirms) await admin.recordBackupTime(everyMs);
+    if (timeoutMs !== 'local' && !confirms) await admin.backups.recordSaved(everyMs);
   });
+}
+
+/**
+ * Takes a snapshot that contains every write that was acknowledged before the call. To ensure that, it
+ * first performs a linearizable read; `timeoutMs` applies only to that read. The snapshot must be released.
+ * With `local` it takes what this node has applied, which needs no majority.
+ */
+async function takeSnapshot(
+  admin: NodeAdmin,
+  caller: AdminCaller,
+  timeoutMs: number | 'local',
+): Promise<PinnedSnapshot> {
+  const { id, lowDiskMembers } = admin.status();
+  if (lowDiskMembers.includes(id)) {
+    throw new QuorateError(
+      'NO_SPACE',
+      `${id} is low on disk space and cannot create a snapshot; use another node`,
+    );
+  }
+  if (timeoutMs === 'local') admin.requireServingRuntime();
+  else await admin.catchUp(timeoutMs);
+  if (!admin.node.hasState()) {
+    throw new QuorateError(
+      'UNAVAILABLE',
+      `${id} is replaying its log or fetching its data; use another node`,
+    );
+  }
+  if (admin.status().isImporting) throw errorFromFailure({ code: 'IMPORTING' });
+  // The node may have been behind when it first checked the permission.
+  admin.require(caller, { permission: 'snapshot' }, 'snapshot');
+  return await admin.requireRuntime().takeSnapshot(caller.principal);
 }
 
 export interface MinRate {

@@ -4,7 +4,7 @@ import type { LogIndex } from '../../raft/contract/types.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { LogStore } from '../../storage/index.ts';
 import { errorWithHint, QuorateError } from '../../wire/errors.ts';
-import type { CommittedEntries } from '../admin/node-admin.ts';
+import type { CommittedEntries } from '../admin/node-admin-deps.ts';
 
 export interface CommittedLog {
   readonly clusterId: string;
@@ -12,7 +12,7 @@ export interface CommittedLog {
   readonly store: Pick<LogStore, 'read'>;
 }
 
-/** See `NodeAdmin.readLog`. A failed read fails only the request; the scrubber deals with a corrupt log. */
+/** See `AdminRuntime.readLog`. A failed read fails only the request; the scrubber deals with a corrupt log. */
 export async function readCommittedEntries(
   { clusterId, raft, store }: CommittedLog,
   index: LogIndex,

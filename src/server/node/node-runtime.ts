@@ -17,7 +17,7 @@ import type { LogStore, SnapshotStore } from '../../storage/index.ts';
 import { QuorateError, wrapError } from '../../wire/errors.ts';
 import type { Genesis } from '../../wire/messages/peer-protocol.ts';
 import { leaderRankOf } from '../../wire/names/zones.ts';
-import type { CommittedEntries, RevisionAge } from '../admin/node-admin.ts';
+import type { CommittedEntries, RevisionAge } from '../admin/node-admin-deps.ts';
 import { runtimeTuning, stallTimeoutMs } from '../config/runtime-tuning.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import { traceReceived } from '../loop/debug-log.ts';

@@ -576,8 +576,8 @@ export class RunningNode {
       caFingerprints: this.#host.caFingerprints?.() ?? null,
       certificateValidMs: this.#host.certificateValidMs?.() ?? null,
       unauthenticated: Object.fromEntries(this.#protocols.authenticator.failures.counts),
-      lastBackup: this.#admin.lastBackup,
-      backupJobs: this.#admin.backupJobs,
+      lastBackup: this.#admin.backups.last,
+      backupJobs: this.#admin.backups.jobs,
       started: this.#started,
     });
   }

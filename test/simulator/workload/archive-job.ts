@@ -8,7 +8,7 @@ import type { LogIndex } from '../../../src/raft/index.ts';
 import { archiveFileName } from '../../../src/restore/archive/archive-directory.ts';
 import { LogArchiver } from '../../../src/restore/archive/log-archiver.ts';
 import { deleteOldFiles } from '../../../src/restore/archive/retention.ts';
-import { READ_BARRIER } from '../../../src/server/admin/node-admin.ts';
+import { READ_BARRIER } from '../../../src/server/admin/read-barrier.ts';
 import type { NodeRuntime } from '../../../src/server/node/node-runtime.ts';
 import { readLogPage } from '../../../src/server/protocols/http/serve-log.ts';
 import { encodeLogPage, type LogPage } from '../../../src/server/recovery/log-page.ts';

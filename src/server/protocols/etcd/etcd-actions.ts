@@ -10,7 +10,7 @@ import type { ClusterActions } from '../../../etcd/index.ts';
 import { isPasswordHash } from '../../../kv/access/change-codec.ts';
 import type { AccessPermission } from '../../../kv/access/required-permissions.ts';
 import { userNameOf } from '../../../kv/contract/principal.ts';
-import { changeAccess } from '../../admin/access.ts';
+import { changeAccess, readAccess } from '../../admin/access.ts';
 import { enforceMinRate, saveBackup } from '../../admin/backups.ts';
 import { callRoute, createInternalRequest } from '../../admin/call-route.ts';
 import { changeMember } from '../../admin/members.ts';
@@ -26,7 +26,7 @@ export function createClusterActions(
   const request = createInternalRequest(admin, caller);
   return {
     readAccess: async (timeoutMs) => ({
-      state: await admin.readAccess(caller, timeoutMs),
+      state: await readAccess(admin, caller, timeoutMs),
       user: userNameOf(caller.principal),
     }),
     localAccess: () => admin.node.access.state,

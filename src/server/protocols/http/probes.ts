@@ -30,7 +30,7 @@ export async function serveReadinessProbe({ response, url, admin }: HttpExchange
   // etcd ignores unknown parameters. A misspelled bound would let a balancer use a node that is far behind.
   const bounds = new URLSearchParams([...url.searchParams].filter(([name]) => /lag/iu.test(name)));
   const { maxLagMs = null } = parseQuery({ maxLagMs: ROUTES.ready.params.maxLagMs }, bounds);
-  const status = await admin.statusForProbe();
+  const status = await admin.probeStatus.read();
   sendChecks(
     response,
     url,
@@ -67,7 +67,7 @@ function sendChecks(
 }
 
 export async function serveHealth({ response, url, admin }: HttpExchange): Promise<void> {
-  const reason = unhealthyReason(await admin.statusForProbe(), url.searchParams);
+  const reason = unhealthyReason(await admin.probeStatus.read(), url.searchParams);
   sendJson(response, reason === null ? 200 : 503, { health: String(reason === null), reason: reason ?? '' });
 }
 

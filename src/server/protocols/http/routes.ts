@@ -89,7 +89,7 @@ async function serveMetrics(
 ): Promise<void> {
   // Building the page takes milliseconds, and more if the jobs of many queues must be counted again.
   await admin.node.waitForLongStep(caller.principal);
-  if (!response.destroyed) sendResponse(response, 200, admin.metrics(viewer), CONTENT_TYPE);
+  if (!response.destroyed) sendResponse(response, 200, admin.metricsPage.render(viewer), CONTENT_TYPE);
 }
 
 async function dispatch(exchange: HttpExchange): Promise<void> {

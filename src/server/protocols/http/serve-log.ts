@@ -11,7 +11,8 @@ import type { Entry } from '../../../raft/contract/entry.ts';
 import type { LogIndex } from '../../../raft/contract/types.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { encodedEntriesBytes } from '../../../wire/log/entry-codec.ts';
-import type { CommittedEntries, NodeAdmin } from '../../admin/node-admin.ts';
+import type { NodeAdmin } from '../../admin/node-admin.ts';
+import type { CommittedEntries } from '../../admin/node-admin-deps.ts';
 import { encodeLogPage, isSamePosition, type LogPage, pageEndPosition } from '../../recovery/log-page.ts';
 import type { HttpExchange } from './exchange.ts';
 import { sendBody } from './responses.ts';
@@ -62,10 +63,13 @@ async function sendPage(
   };
   const node: LogSource = {
     catchUp: (timeoutMs) => admin.catchUp(timeoutMs),
-    readLog: (after, maxBytes) => admin.readLog(caller, after, maxBytes),
+    readLog: async (after, maxBytes) => {
+      admin.require(caller, { permission: 'snapshot' }, 'log');
+      return await admin.requireRuntime().readLog(after, maxBytes);
+    },
   };
   const page = await readLogPage(node, request, beforePiece).finally(() => memory.close(reservation));
-  admin.backupJobs.recordArchived(request.after, admin.status().uptimeMs);
+  admin.backups.jobs.recordArchived(request.after, admin.status().uptimeMs);
   const bytes = encodeLogPage(page);
   const pieces = Array.from({ length: Math.ceil(bytes.length / request.pieceBytes) }, (_, piece) =>
     bytes.subarray(piece * request.pieceBytes, (piece + 1) * request.pieceBytes),

@@ -2,7 +2,8 @@ import { expect, test } from 'vitest';
 
 import type { Operation } from '../../../../src/kv/index.ts';
 import { MAX_COUNTED_QUEUES } from '../../../../src/kv/queues/queue-depths.ts';
-import type { NodeAdmin, NodeAdminDeps } from '../../../../src/server/admin/node-admin.ts';
+import type { NodeAdmin } from '../../../../src/server/admin/node-admin.ts';
+import type { NodeAdminDeps } from '../../../../src/server/admin/node-admin-deps.ts';
 import { NodeMetrics } from '../../../../src/server/runtime/metrics/node-metrics.ts';
 import { MAX_NAMED_QUEUES } from '../../../../src/server/status/queue-metrics.ts';
 import { knownStatus } from '../../../support/known-status.ts';
@@ -44,7 +45,7 @@ function adminOf({ machine }: Store, rules: string, parts: Partial<NodeAdminDeps
 
 /** Returns the page of metrics that the user `board` gets. */
 function scrape(store: Store, rules = 'auth off'): string {
-  return adminOf(store, rules).metrics(BOARD);
+  return adminOf(store, rules).metricsPage.render(BOARD);
 }
 
 function samples(page: string, pattern: RegExp): readonly string[] {
@@ -76,7 +77,8 @@ test('scrapes share one count of the jobs for a second, and each caller sees onl
   const clock = new ManualClock();
   const admin = adminOf(store, 'user board observe queue mails\nuser ops observe read ~queue/*', { clock });
   const viewers = [{ ...BOARD, principal: 'user:ops' } as const, BOARD, null];
-  const waiting = (): string[] => viewers.map((viewer) => samples(admin.metrics(viewer), WAITING).join(' '));
+  const waiting = (): string[] =>
+    viewers.map((viewer) => samples(admin.metricsPage.render(viewer), WAITING).join(' '));
   store.run(push('mails'), push('secret'));
   const first = ['mails=1 secret=1 =0', 'mails=1 =1', '=2'];
   expect(waiting()).toEqual(first);
@@ -95,10 +97,11 @@ test('the page of the metrics port is built at most ten times per second, and th
     return knownStatus('n1');
   };
   const admin = adminOf(new Store(), 'auth off', { clock, status });
-  for (let round = 0; round < 15; round += 1) for (const viewer of [null, BOARD]) admin.metrics(viewer);
+  for (let round = 0; round < 15; round += 1)
+    for (const viewer of [null, BOARD]) admin.metricsPage.render(viewer);
   expect(pages).toBe(10 + 15);
   clock.advance(1_000);
-  admin.metrics(null);
+  admin.metricsPage.render(null);
   expect(pages).toBe(10 + 15 + 1);
 });
 
