@@ -113,6 +113,15 @@ export const MAINTENANCE_PHASES = [
   { phase: 'replacement', about: 'node replacement' },
 ] as const;
 
+/** The figures that count failed calls and lost data. */
+export const FAILURE_COUNTS: readonly FigureName[] = [
+  'failed',
+  ...MAINTENANCE_PHASES.map(({ phase }) => `${phase}Failed` as const),
+  'missedChanges',
+  'possibleLosses',
+  'deletedRegistrations',
+];
+
 /** In the order of the report's columns. */
 export const FIGURE_NAMES = Object.keys(FIGURES).filter(isFigureName);
 
@@ -124,6 +133,7 @@ function isFigureName(name: string): name is FigureName {
 export const COSTS: Readonly<Partial<Record<FigureName, string>>> = {
   killMs: 'time',
   freezeMs: 'time',
+  stopMs: 'time',
   finalP50Ms: 'time',
   caughtUpMs: 'time',
   backupSeconds: 'time',

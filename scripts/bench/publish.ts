@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 
 import { type Bar, chart } from './chart.ts';
 import { COSTS, FIGURES, type FigureName } from './figure-names.ts';
-import { measuredWorkloads, ratiosOf, report, summary } from './report.ts';
+import { comparison, measuredWorkloads, ratiosOf } from './report.ts';
 import type { Run } from './run.ts';
 import type { Workload } from './workloads.ts';
 
@@ -45,9 +45,7 @@ function page(run: Run) {
 
 This page compares the throughput, latency, resource usage and recovery times of Quorate and etcd on the same machine.
 
-${summary(run)}
-
-The speed of a shared host can change twofold between measurements, so check the ranges below before you rely on a difference.
+The speed of a shared host can change twofold between measurements, so check the ranges in [the results](#results) before you rely on a difference.
 
 ![${CHART_TITLE}](benchmarks/ratios.svg)
 
@@ -93,8 +91,17 @@ cover the 6 s after each procedure.
 
 ## Results
 
-${report(run)}
+These figures are from the last published run, which may be older than this version of Quorate.
 
-The raw results are in the repository, in \`docs/reference/benchmarks/results.json\`.
+${comparison(run)}
+
+## Raw results
+
+The repository has every sample in \`docs/reference/benchmarks/results.json\`, with the date and commit of the run. In a clone, this command prints
+all figures of each workload with their ranges, including CPU time per operation and peak memory:
+
+\`\`\`sh
+npm run bench -- --from docs/reference/benchmarks/results.json
+\`\`\`
 `;
 }

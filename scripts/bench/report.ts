@@ -1,7 +1,8 @@
-/** Formats a run as Markdown: first the comparison, then all figures. */
+/** Formats a run as Markdown: the comparison that is published, and a report with all figures. */
 import { figure, median, spread as spreadOf, table } from '../../test/support/trials/figures.ts';
 import {
   COSTS,
+  FAILURE_COUNTS,
   FIGURE_NAMES,
   FIGURES,
   type FigureName,
@@ -24,11 +25,8 @@ const MAX_OTHERS_PERCENT = 10;
 
 export function report(run: Run): string {
   return [
-    aboutRun(run),
-    ...ofEarlierRuns(run),
-    ...warnings(run),
-    overview(run),
-    ...securityCost(run),
+    `${run.date}, commit ${run.commit}`,
+    comparison(run),
     ...measuredWorkloads(run).map(
       (each) =>
         `### ${each.name}: ${each.about}\n\n${each === MAINTENANCE ? maintenanceDetails(run) : details(run, each)}`,
@@ -36,34 +34,18 @@ export function report(run: Run): string {
   ].join('\n\n');
 }
 
-/** The label, workload, figure and unit of each row. */
-const SUMMARY_ROWS: readonly (readonly [string, string, FigureName, string])[] = [
-  ['Failover after the leader is killed', 'F1', 'killMs', ' ms'],
-  ["The same, etcd with Quorate's timeouts", 'F1t', 'killMs', ' ms'],
-  ['Failover after the leader freezes', 'F1', 'freezeMs', ' ms'],
-  ["The same, etcd with Quorate's timeouts", 'F1t', 'freezeMs', ' ms'],
-  ["64 concurrent writers, each store's own client", 'W2', 'opsPerSecond', ' writes/s'],
-  ["64 concurrent writers, etcd's client", 'W2go', 'opsPerSecond', ' writes/s'],
-  ['64 concurrent writers, 16 KiB values', 'V1', 'opsPerSecond', ' writes/s'],
-  ['One writer', 'W1', 'opsPerSecond', ' writes/s'],
-  ['One writer, in the first seconds of a new cluster', 'W1new', 'opsPerSecond', ' writes/s'],
-  ['2,000 quiet clients: CPU usage of all nodes', 'N2000', 'nodesCpuPercent', '% of a core'],
-  ['2,000 quiet clients: time until all see a change', 'N2000', 'changeMs', ' ms'],
-  ['Idle memory of the largest node, 100,000 keys', 'I1', 'rssMib', ' MiB'],
-  ['Follower catch-up after 100,000 writes', 'S1', 'caughtUpMs', ' ms'],
-  ['Replacing a node under load, 500,000 keys', 'U1', 'replacementSeconds', ' s'],
-  ['The longest call during that replacement', 'U1', 'replacementMaxMs', ' ms'],
-];
-
-/** Formats the medians of the main workloads as a table. */
-export function summary(run: Run): string {
-  const rows = SUMMARY_ROWS.flatMap(([label, workloadName, name, unit]) => {
-    const workload = measuredWorkloads(run).find((each) => each.name === workloadName);
-    if (workload === undefined) return [];
-    const columns = ['quorate', PEER].map((contender) => valuesOf(run, workload, contender, name));
-    return [[label, ...columns.map((values) => (values.length === 0 ? '-' : figure(median(values)) + unit))]];
-  });
-  return table([['Three nodes on one machine', 'Quorate', 'etcd'], ...rows]);
+/** Formats the conditions of the run, and the figures by which the contenders are compared. */
+export function comparison(run: Run): string {
+  return [
+    aboutRun(run),
+    ...ofEarlierRuns(run),
+    ...warnings(run),
+    ...overview(run, 'Throughput (higher is better)', (name) => !(name in COSTS)),
+    ...overview(run, 'Times and resource usage (lower is better)', (name) => name in COSTS),
+    ...latencyAndWarmUp(run),
+    ...failureCounts(run),
+    ...securityCost(run),
+  ].join('\n\n');
 }
 
 export function measuredWorkloads(run: Run): Workload[] {
@@ -105,7 +87,12 @@ function securityCost(run: Run) {
     });
   });
   const head = ['workload', 'system', 'secured / plain: ops/s', 'secured / plain: server CPU/op'];
-  return rows.length === 0 ? [] : [`### The cost of mTLS and RBAC\n\n${table([head, ...rows])}`];
+  return section('The cost of mTLS and RBAC', head, rows);
+}
+
+/** Returns a table under its heading, or nothing if it has no rows. */
+function section(title: string, head: readonly string[], rows: readonly (readonly string[])[]): string[] {
+  return rows.length === 0 ? [] : [`### ${title}\n\n${table([head, ...rows])}`];
 }
 
 function samplesOf({ samples }: Run, { name, forEtcd = name }: Workload, contender: string): RepeatFigures[] {
@@ -121,12 +108,12 @@ function spread(values: readonly number[]) {
   return values.length === 1 ? figure(median(values)) : spreadOf(values);
 }
 
-function aboutRun({ date, machine, node, commit, contenders, repeats, rounds, warmUpSeconds, scale }: Run) {
+function aboutRun({ machine, node, contenders, repeats, rounds, warmUpSeconds, scale }: Run) {
   const scaled = scale === 1 ? '' : ` Workloads that count keys ran at ${scale} of their size.`;
   const names = Object.entries(contenders).map(([name, about]) => `* **${name}**: ${about}`);
   return `${names.join('\n')}
 
-${date}, commit ${commit}: ${machine}, Node ${node}. ${repeats} alternating repeats. Steady-state throughput was measured in ${rounds} rounds after a ${warmUpSeconds} s warm-up; "new cluster" rows have no warm-up. Results are shown as median [min..max].${scaled}`;
+The host had ${machine} and Node.js ${node}. Steady-state throughput was measured in ${rounds} rounds after a ${warmUpSeconds} s warm-up, and the other workloads in ${repeats} alternating repeats. "New cluster" rows have no warm-up. Figures are medians, and ranges are shown as [min..max].${scaled}`;
 }
 
 function ofEarlierRuns({ samples }: Run): string[] {
@@ -170,31 +157,51 @@ function warnings(run: Run): string[] {
   ];
 }
 
-function overview(run: Run) {
+function overview(run: Run, title: string, isIncluded: (name: FigureName) => boolean) {
   const contenders = contendersOf(run);
+  const rivals = contenders.includes(PEER) ? contenders.filter((each) => each !== PEER) : [];
   const rows = measuredWorkloads(run).flatMap((workload) =>
-    workload.compared.map((name) => [
-      workload.about,
-      `${FIGURES[name]}${name in COSTS ? ' (lower is better)' : ''}`,
-      ...contenders.map((contender) => cell(run, workload, contender, name)),
-      ...contenders.map((contender) =>
-        name === 'opsPerSecond' ? cell(run, workload, contender, 'earlyPerSecond') : '-',
-      ),
-    ]),
+    workload.compared
+      .filter(isIncluded)
+      .map((name) => [
+        workload.about,
+        FIGURES[name],
+        ...medians(run, workload, name),
+        ...rivals.map((contender) => spread(ratiosOf(run, workload, contender, name))),
+      ]),
   );
-  const early = contenders.map((contender) => `${contender}, first ${EARLY_MS / 1_000} s`);
-  return table([
-    ['workload', 'metric: median (median of per-run ratios to etcd)', ...contenders, ...early],
-    ...rows,
-  ]);
+  const head = ['workload', 'metric', ...contenders, ...rivals.map((contender) => `${contender} / ${PEER}`)];
+  return section(title, head, rows);
 }
 
-function cell(run: Run, workload: Workload, contender: string, name: FigureName) {
-  const values = valuesOf(run, workload, contender, name);
-  if (values.length === 0) return '-';
-  const ratios = ratiosOf(run, workload, contender, name);
-  const ratio = contender === PEER || ratios.length === 0 ? '' : ` (${figure(median(ratios))}x)`;
-  return `${figure(median(values))}${ratio}`;
+function latencyAndWarmUp(run: Run) {
+  const columns = [
+    ['p99Ms', FIGURES.p99Ms],
+    ['earlyPerSecond', `ops/s in the first ${EARLY_MS / 1_000} s`],
+  ] as const;
+  const rows = measuredWorkloads(run)
+    .filter(({ isSteady }) => isSteady === true)
+    .map((workload) => [workload.about, ...columns.flatMap(([name]) => medians(run, workload, name))]);
+  const head = columns.flatMap(([, label]) => contendersOf(run).map((contender) => `${contender}: ${label}`));
+  return section('Latency and warm-up', ['workload', ...head], rows);
+}
+
+/** Lists each count of failures that is not always zero. A median would hide the failures of one repeat. */
+function failureCounts(run: Run) {
+  const contenders = contendersOf(run);
+  const rows = measuredWorkloads(run).flatMap((workload) =>
+    FAILURE_COUNTS.flatMap((name) => {
+      const counts = contenders.map((contender) => valuesOf(run, workload, contender, name));
+      if (counts.flat().every((count) => count === 0)) return [];
+      return [[workload.about, FIGURES[name], ...counts.map((each) => each.join(', ') || '-')]];
+    }),
+  );
+  return section('Failures in each repeat', ['workload', 'metric', ...contenders], rows);
+}
+
+/** One cell for each contender. */
+function medians(run: Run, workload: Workload, name: FigureName) {
+  return contendersOf(run).map((contender) => figure(median(valuesOf(run, workload, contender, name))));
 }
 
 function details(run: Run, workload: Workload) {

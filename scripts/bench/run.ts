@@ -254,7 +254,7 @@ async function chooseContenders(): Promise<NamedContender[]> {
 }
 
 async function contenderNamed(name: string) {
-  if (name === 'quorate') return quorateIn(THIS_CHECKOUT, 'this tree, with its SDK');
+  if (name === 'quorate') return quorateIn(THIS_CHECKOUT, 'Quorate, with its SDK');
   if (name === 'etcd') return etcdContender(await chooseEtcd());
   throw new Error(`no contender ${name}; there are quorate and etcd`);
 }

@@ -91,7 +91,7 @@ const R1 = steady('R1', 'sequential gets', { operation: 'get', outstanding: 1 })
 const R2 = steady('R2', '256 concurrent gets', { operation: 'get', outstanding: 256 });
 const F1: Workload = {
   ...onEmptyCluster('F1', 'leader failover', 'killMs', failover),
-  compared: ['killMs', 'freezeMs'],
+  compared: ['killMs', 'freezeMs', 'stopMs'],
 };
 export const MAINTENANCE: Workload = {
   name: 'U1',

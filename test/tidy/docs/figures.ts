@@ -57,7 +57,7 @@ function find(page: string, pattern: RegExp): readonly string[] {
   return found.slice(1);
 }
 
-/** Returns the rounded ratio to etcd in a row of the results table of docs/reference/benchmarks.md. */
+/** Returns the rounded ratio to etcd in a row of the results of docs/reference/benchmarks.md. */
 function ratio(workload: string, metric = ''): string {
   const [, results = ''] = readText('docs/reference/benchmarks.md').split('## Results');
   const rows = results
@@ -65,7 +65,7 @@ function ratio(workload: string, metric = ''): string {
     .filter((line) => line.startsWith('|'))
     .map((line) => line.split('|').map((cell) => cell.trim()));
   const row = rows.find(([, name, figure = '']) => name === workload && figure.startsWith(metric));
-  const [, median] = /\(([\d.]+)x\)$/u.exec(row?.[rows[0]?.indexOf('quorate') ?? -1] ?? '') ?? [];
+  const [, median] = /^([\d.]+)/u.exec(row?.[rows[0]?.indexOf('quorate / etcd') ?? -1] ?? '') ?? [];
   if (median === undefined) throw new Error(`docs/reference/benchmarks.md lacks a ratio for "${workload}"`);
   return Number(median).toFixed(1);
 }
