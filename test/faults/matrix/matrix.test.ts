@@ -35,7 +35,7 @@ for (const { scenario, unableOn } of playable) {
   testScenario(scenario, START[kind], { onReport: (report) => reports.push(report) });
 }
 
-/** A run of some rows updates only these. The published page shows the date and commit of each row. */
+/** A run of some rows updates only these. results.json has the date and commit of each row. */
 afterAll(async () => {
   const results = await addResults(new URL('results.json', import.meta.url), kind, reports);
   const waiting = ROWS.filter((row) => row.type === 'waits');

@@ -29,6 +29,13 @@ export interface Result {
 /** By scenario (`nameOf`), then by kind of cluster. */
 export type Results = Readonly<Record<string, Readonly<Partial<Record<ClusterKind, Result>>>>>;
 
+const TRIALS_MISSED = 'trials missed a limit';
+
+/** Whether an element of `Result.seen` says how many trials of a repeated row missed a limit. */
+export function isCountOfMissedTrials(seen: string): boolean {
+  return seen.endsWith(TRIALS_MISSED);
+}
+
 export function nameOf({ row, name }: { readonly row: number; readonly name: string }): string {
   return `${row} ${name}`;
 }
@@ -53,7 +60,7 @@ export async function addResults(file: URL, kind: ClusterKind, reports: readonly
 
 function resultOf(report: Report, trials: readonly Report[]): Result {
   const missed = trials.filter(({ misses }) => misses.length > 0).length;
-  const repeated = trials.length > 1 ? [`${missed} of ${trials.length} trials missed a limit`] : [];
+  const repeated = trials.length > 1 ? [`${missed} of ${trials.length} ${TRIALS_MISSED}`] : [];
   return {
     at: new Date().toISOString().slice(0, 16).replace('T', ' '),
     commit: commit(),
