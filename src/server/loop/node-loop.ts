@@ -138,8 +138,8 @@ export class NodeLoop {
       now,
     );
     const responses: WriteResponses = {
-      respond: (request, term, response) => this.clients.respondToWrite(request, term, response),
-      failed: (...failure) => this.clients.fail(...failure),
+      respond: (request, term, response) => this.clients.requests.respondToWrite(request, term, response),
+      failed: (...failure) => this.clients.requests.fail(...failure),
     };
     this.space = new PressureTracker({
       raft,
@@ -175,7 +175,7 @@ export class NodeLoop {
       view: this.#view,
       deps,
       machine,
-      responses: createReadResponses(() => this.clients, machine, raft, options),
+      responses: createReadResponses(() => this.clients.requests, machine, raft, options),
       timers,
       options,
     });

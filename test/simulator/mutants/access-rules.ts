@@ -67,7 +67,7 @@ export const ACCESS_RULES: readonly Mutant[] = [
   {
     name: 'server-rules-reads-unchecked',
     effect: 'Reads need no permissions. A principal reads every key.',
-    file: 'src/server/loop/clients/connections.ts',
+    file: 'src/server/loop/clients/client-requests.ts',
     find: 'permissions?.check(requiredPermissionsForQuery(request.query))',
     replace: 'permissions?.check([])',
     detector: SIMULATED,

@@ -393,24 +393,24 @@ export const SERVER: readonly Mutant[] = [
   {
     name: 'server-loop-responds-twice',
     effect: 'A request that has timed out is answered again when its result arrives.',
-    file: 'src/server/loop/clients/connections.ts',
+    file: 'src/server/loop/clients/client-requests.ts',
     find: 'if (request.settled) return 0;',
     replace: '',
     also: [
       {
-        file: 'src/server/loop/clients/connections.ts',
+        file: 'src/server/loop/clients/client-requests.ts',
         find: 'response: OperationResponse): void { if (request.settled) return;',
         replace: 'response: OperationResponse): void {',
       },
       {
-        file: 'src/server/loop/clients/connections.ts',
+        file: 'src/server/loop/clients/client-requests.ts',
         find: 'fail(request: ClientRequest, ...failure: RequestFailure): void { if (request.settled) return;',
         replace: 'fail(request: ClientRequest, ...failure: RequestFailure): void {',
       },
       {
-        file: 'src/server/loop/clients/connections.ts',
-        find: 'this.#requests.settle(request);',
-        replace: 'if (!request.settled) this.#requests.settle(request);',
+        file: 'src/server/loop/clients/client-requests.ts',
+        find: 'this.#table.settle(request);',
+        replace: 'if (!request.settled) this.#table.settle(request);',
       },
     ],
     detector: { simulator: { load: 'light' } },

@@ -16,7 +16,7 @@ interface NoLeaderTimeoutParts {
   readonly timers: TimerQueue;
   readonly writes: Pick<WritePath, 'failWithNoQuorum'>;
   readonly reads: Pick<ReadPath, 'failWithNoQuorum'>;
-  readonly clients: Pick<ClientConnections, 'fail' | 'watches' | 'openRequests'>;
+  readonly clients: Pick<ClientConnections, 'requests' | 'watches' | 'openRequests'>;
   readonly afterMs: Millis;
 }
 
@@ -60,7 +60,9 @@ export class NoLeaderTimeout {
     const rejection = this.rejection(now);
     if (rejection === null) return this.onLeadershipChanged(now);
     writes.failWithNoQuorum(rejection, now);
-    reads.failWithNoQuorum((request) => clients.fail(request, 'NO_QUORUM', rejection, 'not-applied'));
+    reads.failWithNoQuorum((request) =>
+      clients.requests.fail(request, 'NO_QUORUM', rejection, 'not-applied'),
+    );
     const hasFailedAll = clients.watches.failSomeWatches('NO_QUORUM', rejection);
     if (!hasFailedAll) this.#timer.runBy(now);
     else if (clients.openRequests > 0) this.#timer.runBy(now + RECHECK_MS);

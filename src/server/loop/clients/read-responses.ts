@@ -8,7 +8,7 @@ import type { Raft } from '../../../raft/raft.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { NodeLoopOptions } from '../../runtime/contract/loop-types.ts';
 import type { ReadResponses } from '../reads/state-reads.ts';
-import type { ClientConnections } from './connections.ts';
+import type { ClientRequests } from './client-requests.ts';
 
 /**
  * The result of a read that has already failed. The client never gets it, because a request gets one
@@ -17,7 +17,7 @@ import type { ClientConnections } from './connections.ts';
 const NOT_SENT: AnyQueryResult = { type: 'get', records: [] };
 
 export function createReadResponses(
-  clients: () => ClientConnections,
+  requests: () => ClientRequests,
   machine: StateMachine,
   raft: Pick<Raft, 'clusterTimeMs'>,
   { limits, tap }: Pick<NodeLoopOptions, 'limits' | 'tap'>,
@@ -28,10 +28,10 @@ export function createReadResponses(
       const fail = (error: unknown): AnyQueryResult => {
         // A QuorateError is a failure of the disk, which must stop the node (see `toLoopError`).
         if (QuorateError.is(error)) throw error;
-        clients().failReadWithBug(request, error);
+        requests().failReadWithBug(request, error);
         return NOT_SENT;
       };
-      clients().failReadIfForbidden(request);
+      requests().failReadIfForbidden(request);
       if (request.settled) return NOT_SENT;
       const { access } = machine;
       // A query changes nothing, so an exception in it leaves the state intact and fails only this read. That
@@ -46,7 +46,7 @@ export function createReadResponses(
       // A long read may be queued before it starts. If the access rules have changed meanwhile, check it
       // again.
       const start = (): boolean => {
-        if (machine.access !== access) clients().failReadIfForbidden(request);
+        if (machine.access !== access) requests().failReadIfForbidden(request);
         if (request.settled) return false;
         tap?.read(level, ageMs);
         return true;
@@ -55,12 +55,12 @@ export function createReadResponses(
       tap?.read(level, ageMs);
       return work;
     },
-    respond: (...response) => clients().respondToRead(...response),
+    respond: (...response) => requests().respondToRead(...response),
     rejectTooStale: (request, ageMs) => {
       const age = ageMs === null ? 'of unknown age' : `up to ${ageMs} ms old`;
       const message = `this node's state is ${age}, and no leader confirmed it in time`;
       const details = ageMs === null ? {} : { ageMs };
-      clients().fail(request, 'TOO_STALE', message, 'not-applied', details);
+      requests().fail(request, 'TOO_STALE', message, 'not-applied', details);
     },
   };
 }

@@ -13,7 +13,7 @@
  *   the first of its lease after a stall or a leader change   50 ms
  *   of a lease with a TTL of 100 ms                           12 ms
  *
- * The node that received the renewal limits the delay further (clients/connections.ts). A renewal is proposed
+ * The node that received the renewal limits the delay further (client-requests.ts). A renewal is proposed
  * immediately if the previous batch is old enough, so a single client does not wait.
  */
 import type { Millis } from '../../../base/clock.ts';
