@@ -66,3 +66,20 @@ test('the pages, scripts and units use only commands and flags that exist', () =
     'a.md: --revison in "quorate get a --revison 1 "',
   ]);
 });
+
+/** Dates that date no measurement: the epoch of restored revisions, and the end of support for Node.js 26. */
+const TIMELESS_DATES = new Set(['2026-01-01', '2029-04-30']);
+
+/** Returns the dates in a page, except those in code and in the headings of releases. */
+function datesIn(page: string): readonly string[] {
+  const prose = page.replaceAll(/```.*?```|`[^`\n]*`|^## [\d.]+ – \S+$/gmsu, '');
+  return (prose.match(/\b\d{4}-\d\d-\d\d/gu) ?? []).filter((date) => !TIMELESS_DATES.has(date));
+}
+
+test('no page dates a measurement, because past runs live in Git', () => {
+  const pages = textFiles().filter(({ path }) => path.endsWith('.md'));
+  expect(pages.flatMap(({ path, text }) => datesIn(text).map((date) => `${path}: ${date}`))).toEqual([]);
+
+  const page = '## 0.3.0 – 2027-01-05\nIt took 3 s on 2026-12-29, with `--time 2026-12-31T06:13:15Z`.';
+  expect(datesIn(page)).toEqual(['2026-12-29']);
+});
