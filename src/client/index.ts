@@ -23,8 +23,11 @@ import { checkOptionNames, checkTls } from './arguments/checked-options.ts';
 import type { ConnectOptions, TlsOptions } from './arguments/options.ts';
 import { checkUrl, connectWithPlatform } from './connect.ts';
 import type { Db } from './db.ts';
-import { lookup } from './dns-lookup.ts';
-import { connectionFromEnvironment } from './environment.ts';
+import { lookup } from './nodejs/dns-lookup.ts';
+import { connectionFromEnvironment } from './nodejs/environment.ts';
+import { parseCertificates, readCertificates } from './nodejs/tls-certificates.ts';
+import { trace } from './nodejs/tracing.ts';
+import { transactScope } from './nodejs/transact-scope.ts';
 import { HandshakeQueue } from './requests/handshake-queue.ts';
 import type {
   ClientCredentials,
@@ -34,9 +37,6 @@ import type {
   SocketEvents,
 } from './requests/platform.ts';
 import { createBasePlatform, offeredSubprotocols } from './requests/platform.ts';
-import { parseCertificates, readCertificates } from './tls-certificates.ts';
-import { trace } from './tracing.ts';
-import { transactScope } from './transact-scope.ts';
 
 export * from './exports.ts';
 

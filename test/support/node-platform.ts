@@ -3,6 +3,7 @@
  */
 import { WebSocket } from 'ws';
 
+import { readCertificates } from '../../src/client/nodejs/tls-certificates.ts';
 import type {
   ClientCredentials,
   ClientSocket,
@@ -10,7 +11,6 @@ import type {
   SocketEvents,
 } from '../../src/client/requests/platform.ts';
 import { createBasePlatform } from '../../src/client/requests/platform.ts';
-import { readCertificates } from '../../src/client/tls-certificates.ts';
 
 const HANDSHAKE_MS = 1_000;
 

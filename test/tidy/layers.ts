@@ -58,11 +58,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   'src/client/msgpack':             { uses: `wire ${ASYNC}`, packages: 'msgpackr/*' },
   'src/client/stores':              { uses: `wire ${ASYNC}`, packages: 'node:crypto express-session' },
   'src/client/index.ts':            CLIENT_IN_NODEJS,
-  'src/client/contexts.ts':         CLIENT_IN_NODEJS,
-  'src/client/dns-lookup.ts':       CLIENT_IN_NODEJS,
-  'src/client/tls-certificates.ts': CLIENT_IN_NODEJS,
-  'src/client/tracing.ts':          CLIENT_IN_NODEJS,
-  'src/client/transact-scope.ts':   CLIENT_IN_NODEJS,
+  'src/client/nodejs':              CLIENT_IN_NODEJS,
 
   // Tools.
   'src/restore':                    { uses: `admin kv ops server storage wire ${HOST}`, types: 'raft transport', packages: 'node:* valibot' },

@@ -4,8 +4,8 @@ import { request as requestSecurely } from 'node:https';
 
 import { AdminClient, type SendRequest } from '../../admin/client.ts';
 import { unreachableError, withOutcome } from '../../admin/failures.ts';
-import { lookup } from '../../client/dns-lookup.ts';
-import { readCertificates } from '../../client/tls-certificates.ts';
+import { lookup } from '../../client/nodejs/dns-lookup.ts';
+import { readCertificates } from '../../client/nodejs/tls-certificates.ts';
 import { type Outcome, QuorateError } from '../../wire/errors.ts';
 import { errorFromTlsFailure } from '../../wire/tls-failures.ts';
 import { TLS_PROBE_TARGET, WANTS_PROGRESS } from '../../wire/versions.ts';

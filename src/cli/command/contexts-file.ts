@@ -3,7 +3,7 @@ import { readFileSync, statSync } from 'node:fs';
 import * as v from 'valibot';
 
 import { shellQuote } from '../../base/printable.ts';
-import { contextsPath } from '../../client/contexts.ts';
+import { contextsPath } from '../../client/nodejs/contexts.ts';
 import { describeField, parseStrictJson } from '../../wire/bytes/strict-json.ts';
 import { decodeTextFile } from '../../wire/bytes/text-file.ts';
 import { errorWithHint, invalidArgumentError, type QuorateError } from '../../wire/errors.ts';

@@ -13,7 +13,7 @@
  */
 import type { Command } from 'commander';
 
-import { addressesOf, haveSameAddresses } from '../../client/contexts.ts';
+import { addressesOf, haveSameAddresses } from '../../client/nodejs/contexts.ts';
 import { trimFileValue } from '../../wire/bytes/trim-file-value.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
 import {
@@ -50,7 +50,7 @@ export async function resolveConnection(command: Command, io: Io): Promise<void>
     user: login.user === undefined ? undefined : await withPassword(login.user, io),
   };
   if (resolved.tls !== undefined) {
-    const { parseCertificates } = await import('../../client/tls-certificates.ts');
+    const { parseCertificates } = await import('../../client/nodejs/tls-certificates.ts');
     parseCertificates(resolved.tls);
   }
   // The commands that `doctor` prints repeat the flags whose source is `cli`.

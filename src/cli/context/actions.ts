@@ -3,7 +3,7 @@ import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 
 import { shellQuote } from '../../base/printable.ts';
-import { contextsPath, haveSameAddresses } from '../../client/contexts.ts';
+import { contextsPath, haveSameAddresses } from '../../client/nodejs/contexts.ts';
 import { findMisleadingText } from '../../wire/bytes/misleading-text.ts';
 import { trimFileValue } from '../../wire/bytes/trim-file-value.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { createSecureContext } from 'node:tls';
 
-import { readCertificates } from '../../client/tls-certificates.ts';
+import { readCertificates } from '../../client/nodejs/tls-certificates.ts';
 import type { EtcdAddress } from '../../migration/index.ts';
 import { decodePemFile } from '../../wire/bytes/text-file.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';

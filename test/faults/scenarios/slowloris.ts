@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 import { connect as connectPlainly } from 'node:net';
 import { connect as connectSecurely } from 'node:tls';
 
-import { readCertificates } from '../../../src/client/tls-certificates.ts';
+import { readCertificates } from '../../../src/client/nodejs/tls-certificates.ts';
 import { processesOf } from './operators.ts';
 import type { Scenario } from './scenario.ts';
 import { E_MS } from './scenario.ts';

@@ -8,7 +8,7 @@ import { request as tlsRequest } from 'node:https';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 
-import { readCertificates } from '../../../src/client/tls-certificates.ts';
+import { readCertificates } from '../../../src/client/nodejs/tls-certificates.ts';
 import { PEER_SUBPROTOCOL } from '../../../src/wire/versions.ts';
 import { type LocalNode, planCluster, startCluster } from '../../support/cluster.ts';
 import { waitFor } from '../../support/harness/wait-for.ts';

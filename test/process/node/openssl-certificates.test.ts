@@ -13,7 +13,7 @@ import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 
 import { connect } from '../../../src/client/index.ts';
-import { readCertificates } from '../../../src/client/tls-certificates.ts';
+import { readCertificates } from '../../../src/client/nodejs/tls-certificates.ts';
 import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL } from '../../../src/wire/versions.ts';
 import { type LocalNode, planCluster } from '../../support/cluster.ts';
 import { freeAddresses } from '../../support/harness/free-ports.ts';

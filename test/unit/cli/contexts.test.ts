@@ -7,7 +7,7 @@ import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { addClientFlags } from '../../../src/cli/command/client-flags.ts';
 import { resolveConnection } from '../../../src/cli/command/resolve-connection.ts';
 import { buildProgram, runCli } from '../../../src/cli/program.ts';
-import { connectionFromEnvironment } from '../../../src/client/environment.ts';
+import { connectionFromEnvironment } from '../../../src/client/nodejs/environment.ts';
 import { StoreNode } from '../client/store-node.ts';
 import { fakeIo } from './fake-io.ts';
 

@@ -8,7 +8,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { resolveEtcdAddress } from '../../../src/cli/migration/etcd-address.ts';
 import { runCli } from '../../../src/cli/program.ts';
 import { connect } from '../../../src/client/index.ts';
-import { readCertificates } from '../../../src/client/tls-certificates.ts';
+import { readCertificates } from '../../../src/client/nodejs/tls-certificates.ts';
 import { TestAuthority } from '../../support/test-authority.ts';
 import { StoreNode } from '../client/store-node.ts';
 import { fakeIo } from './fake-io.ts';

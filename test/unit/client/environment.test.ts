@@ -1,8 +1,8 @@
 import { inspect } from 'node:util';
 import { afterEach, expect, test, vi } from 'vitest';
 
-import { connectionFromEnvironment } from '../../../src/client/environment.ts';
 import { connect } from '../../../src/client/index.ts';
+import { connectionFromEnvironment } from '../../../src/client/nodejs/environment.ts';
 import { DEFAULT_ENDPOINTS } from '../../../src/wire/names/endpoints.ts';
 import { ScriptedNode } from './scripted-node.ts';
 

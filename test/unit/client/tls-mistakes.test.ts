@@ -8,7 +8,7 @@ import { afterAll, expect, test } from 'vitest';
 
 import { runCli } from '../../../src/cli/program.ts';
 import { connect, type TlsOptions } from '../../../src/client/index.ts';
-import { readCertificates } from '../../../src/client/tls-certificates.ts';
+import { readCertificates } from '../../../src/client/nodejs/tls-certificates.ts';
 import { fakeIo } from '../cli/fake-io.ts';
 
 const NOWHERE = 'quorates://127.0.0.1:1';

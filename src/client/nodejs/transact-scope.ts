@@ -4,7 +4,7 @@
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 
-import type { TransactScope } from './requests/platform.ts';
+import type { TransactScope } from '../requests/platform.ts';
 
 /**
  * One run of a function. Timers and promises that it has created keep this object after the run has finished.

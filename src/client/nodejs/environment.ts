@@ -1,15 +1,15 @@
 /** Reads the address and the credentials of a cluster from the variables that the command line also reads. */
 
-import { trimFileValue } from '../wire/bytes/trim-file-value.ts';
-import { invalidArgumentError, QuorateError } from '../wire/errors.ts';
+import { trimFileValue } from '../../wire/bytes/trim-file-value.ts';
+import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import {
   credentialsFromUrl,
   DEFAULT_ENDPOINTS,
   parseEndpoints,
   stripUrlCredentials,
-} from '../wire/names/endpoints.ts';
-import { checkOptionNames } from './arguments/checked-options.ts';
-import type { ConnectOptions } from './arguments/options.ts';
+} from '../../wire/names/endpoints.ts';
+import { checkOptionNames } from '../arguments/checked-options.ts';
+import type { ConnectOptions } from '../arguments/options.ts';
 import { contextHasAddresses, type Environment } from './contexts.ts';
 
 /**

@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 
-import { decodeTextFile } from '../wire/bytes/text-file.ts';
-import { formatEndpoint, parseEndpoints, stripUrlCredentials } from '../wire/names/endpoints.ts';
+import { decodeTextFile } from '../../wire/bytes/text-file.ts';
+import { formatEndpoint, parseEndpoints, stripUrlCredentials } from '../../wire/names/endpoints.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 

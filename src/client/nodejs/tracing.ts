@@ -1,12 +1,12 @@
 /** Publishes SDK calls on the tracing channel `quorate.call`. For Node.js only. */
 import { tracingChannel } from 'node:diagnostics_channel';
 
-import { isBytes } from '../wire/bytes/is-bytes.ts';
-import type { AnyQuery, Compare, Operation, TxnStep } from '../wire/messages/client-protocol.ts';
-import { decodeOperation } from '../wire/operations/operation-codec.ts';
-import { keyText } from './arguments/keys.ts';
-import type { RequestPayload } from './engine/rules/request-payload.ts';
-import type { CallDescription, CallTrace, TracedCall } from './requests/platform.ts';
+import { isBytes } from '../../wire/bytes/is-bytes.ts';
+import type { AnyQuery, Compare, Operation, TxnStep } from '../../wire/messages/client-protocol.ts';
+import { decodeOperation } from '../../wire/operations/operation-codec.ts';
+import { keyText } from '../arguments/keys.ts';
+import type { RequestPayload } from '../engine/rules/request-payload.ts';
+import type { CallDescription, CallTrace, TracedCall } from '../requests/platform.ts';
 
 const calls = tracingChannel<TracedCall>('quorate.call');
 
