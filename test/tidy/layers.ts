@@ -22,7 +22,6 @@ const HOST = `${ASYNC} base/system-clock.ts base/open-file.ts`;
 /** The files that a layer may import only if its row names them. */
 export const RESTRICTED = HOST;
 
-const CLIENT_IN_NODEJS: Layer = { uses: `wire ${ASYNC}`, packages: 'node:* ws' };
 const SIMULATED = `admin api client etcd health kv migration ops raft restore server storage transport wire ${HOST}`;
 
 /**
@@ -57,8 +56,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   'src/client/arguments/cron.ts':   { uses: `wire ${ASYNC}`, packages: 'croner' },
   'src/client/msgpack':             { uses: `wire ${ASYNC}`, packages: 'msgpackr/*' },
   'src/client/stores':              { uses: `wire ${ASYNC}`, packages: 'node:crypto express-session' },
-  'src/client/index.ts':            CLIENT_IN_NODEJS,
-  'src/client/nodejs':              CLIENT_IN_NODEJS,
+  'src/client/nodejs':              { uses: `wire ${ASYNC}`, packages: 'node:* ws' },
 
   // Tools.
   'src/restore':                    { uses: `admin kv ops server storage wire ${HOST}`, types: 'raft transport', packages: 'node:* valibot' },

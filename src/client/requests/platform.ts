@@ -1,6 +1,7 @@
 /**
- * The platform functions that the SDK needs: sockets, timers, a clock and random numbers. `index.ts` supplies
- * them for Node.js and `index.browser.ts` for browsers. Tests can supply their own.
+ * The platform functions that the SDK needs: sockets, timers, a clock and random numbers.
+ * `nodejs/platform.ts` supplies them for Node.js and `index.browser.ts` for browsers. Tests can supply their
+ * own.
  */
 import type { ErrorCode } from '../../wire/errors.ts';
 import { isErrorLike, messageOf } from '../../wire/thrown.ts';
