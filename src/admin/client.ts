@@ -4,8 +4,8 @@ import * as v from 'valibot';
 import { globalTimers, sleep, sleepUnlessAborted } from '../base/wait.ts';
 import { DEFAULT_TIMEOUT_MS } from '../wire/defaults.ts';
 import { QuorateError } from '../wire/errors.ts';
+import { ADMIN_REQUEST_HEADER } from '../wire/http/headers.ts';
 import { messageOf } from '../wire/thrown.ts';
-import { ADMIN_REQUEST_HEADER } from '../wire/versions.ts';
 import {
   malformedResponseError,
   requestFailureKind,

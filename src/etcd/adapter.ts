@@ -15,7 +15,7 @@ import type { Writable } from 'node:stream';
 
 import type { Clock } from '../base/clock.ts';
 import type { Principal } from '../kv/contract/principal.ts';
-import { ADMIN_REQUEST_HEADER } from '../wire/versions.ts';
+import { ADMIN_REQUEST_HEADER } from '../wire/http/headers.ts';
 import { ActiveCall } from './active-call.ts';
 import { CallCounter, type CallCounterDeps } from './call-counter.ts';
 import {

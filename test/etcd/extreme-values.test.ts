@@ -7,9 +7,9 @@ import { pack } from 'msgpackr';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 
 import { MAX_SERVER_FRAME_BYTES } from '../../src/wire/defaults.ts';
+import { ADMIN_REQUEST_HEADER } from '../../src/wire/http/headers.ts';
 import { decodeServerFrame } from '../../src/wire/messages/client-codec.ts';
 import { encodeOperation } from '../../src/wire/operations/operation-codec.ts';
-import { ADMIN_REQUEST_HEADER } from '../../src/wire/versions.ts';
 import { EtcdConnection } from '../support/etcd/connection.ts';
 import { MEMBER_ADD, PUT, RANGE, type Rpc, TXN, WATCH } from '../support/etcd/methods.ts';
 import { Cluster } from '../support/harness/cluster.ts';

@@ -1,7 +1,7 @@
 /** @module-tag long */
 import { expect } from 'vitest';
 
-import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL } from '../../src/wire/versions.ts';
+import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL } from '../../src/wire/http/handshake.ts';
 import { caughtUp, stateOf } from '../support/agreement.ts';
 import { startCluster } from '../support/cluster.ts';
 import { ATTACKS } from '../support/hostile.ts';

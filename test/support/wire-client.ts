@@ -4,11 +4,12 @@ import { WebSocket } from 'ws';
 import type { Operation, Query } from '../../src/kv/contract/operation-and-query-types.ts';
 import { MAX_SERVER_FRAME_BYTES } from '../../src/wire/defaults.ts';
 import { QuorateError } from '../../src/wire/errors.ts';
+import { CLIENT_SUBPROTOCOL } from '../../src/wire/http/handshake.ts';
 import { decodeServerFrame, encodeClientMessages } from '../../src/wire/messages/client-codec.ts';
 import type { ClientMessage, ServerMessage } from '../../src/wire/messages/client-protocol.ts';
 import { errorFromFailedMessage } from '../../src/wire/messages/failure-to-error.ts';
 import { encodeOperation } from '../../src/wire/operations/operation-codec.ts';
-import { CLIENT_PROTOCOL, CLIENT_SUBPROTOCOL } from '../../src/wire/versions.ts';
+import { CLIENT_PROTOCOL } from '../../src/wire/versions.ts';
 import type { LocalNode } from './cluster.ts';
 
 type Written = Extract<ServerMessage, { type: 'writeResponse' }>;

@@ -7,8 +7,9 @@ import { unreachableError, withOutcome } from '../../admin/failures.ts';
 import { lookup } from '../../client/nodejs/dns-lookup.ts';
 import { readCertificates } from '../../client/nodejs/tls-certificates.ts';
 import { type Outcome, QuorateError } from '../../wire/errors.ts';
+import { TLS_PROBE_TARGET } from '../../wire/http/handshake.ts';
+import { WANTS_PROGRESS } from '../../wire/http/headers.ts';
 import { errorFromTlsFailure } from '../../wire/tls-failures.ts';
-import { TLS_PROBE_TARGET, WANTS_PROGRESS } from '../../wire/versions.ts';
 import { markChangeSent } from '../terminal/interrupted-change.ts';
 import { type ConnectionSettings, isSecure, sendsPlaintextPassword } from './connection.ts';
 

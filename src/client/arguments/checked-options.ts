@@ -9,6 +9,7 @@ import { trimFileValue } from '../../wire/bytes/trim-file-value.ts';
 import { DEFAULT_TIMEOUT_MS, MAX_TTL_MS } from '../../wire/defaults.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
 import { checkArgumentCount } from '../../wire/extra-arguments.ts';
+import { PASSWORD_TOKEN_PREFIX } from '../../wire/http/handshake.ts';
 import type {
   Condition,
   RequestedReadLevel,
@@ -18,7 +19,6 @@ import type {
 import { parseReadLevel } from '../../wire/messages/read-level.ts';
 import { keyConditions } from '../../wire/operations/key-conditions.ts';
 import { REVISION_BOUNDS, type RevisionFilterFieldName } from '../../wire/operations/revision-bounds.ts';
-import { PASSWORD_TOKEN_PREFIX } from '../../wire/versions.ts';
 import type {
   CallOptions,
   ConnectOptions,

@@ -4,8 +4,8 @@
  * own.
  */
 import type { ErrorCode } from '../../wire/errors.ts';
+import { CLIENT_SUBPROTOCOL, TLS_PROBE_TARGET, TOKEN_SUBPROTOCOL } from '../../wire/http/handshake.ts';
 import { isErrorLike, messageOf } from '../../wire/thrown.ts';
-import { CLIENT_SUBPROTOCOL, TLS_PROBE_TARGET, TOKEN_SUBPROTOCOL } from '../../wire/versions.ts';
 import type { TlsOptions } from '../arguments/options.ts';
 import type { RequestPayload } from '../engine/rules/request-payload.ts';
 

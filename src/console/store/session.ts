@@ -1,6 +1,6 @@
 /** The connections of the page to the cluster, for one login. */
 import { connect, type Db, type ReadOptions } from '../../client/index.browser.ts';
-import { CONSOLE_CLIENT_NAME } from '../../wire/versions.ts';
+import { CONSOLE_CLIENT_NAME } from '../../wire/names/console-client.ts';
 import { HealthMonitor } from '../data/health-monitor.ts';
 import { type LoginCredentials, NodeHttpClient, ORIGIN_NODE } from '../data/node-http-client.ts';
 import { LoginPermissions } from './permissions.ts';

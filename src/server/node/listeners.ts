@@ -8,7 +8,7 @@ import { firstMetadataValue } from '../../etcd/contract/metadata.ts';
 import type { AnyRequest, HttpRejection, Listener, ListenerOptions } from '../../transport/index.ts';
 import { listen } from '../../transport/index.ts';
 import { maxClientFrameBytes, maxPeerFrameBytes } from '../../wire/defaults.ts';
-import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL } from '../../wire/versions.ts';
+import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL } from '../../wire/http/handshake.ts';
 import type { NodeCertificates } from '../access/certificates/node-certificates.ts';
 import { rejectExposedPorts } from '../config/resolve.ts';
 import type { NodeSettings } from '../config/settings.ts';

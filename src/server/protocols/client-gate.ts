@@ -22,7 +22,7 @@ import { isCertificate } from '../../kv/access/credentials.ts';
 import type { AnyRequest, CertificateCheckResult, HttpRejection } from '../../transport/index.ts';
 import { findInvisibleText, findMisleadingText } from '../../wire/bytes/misleading-text.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { TLS_PROBE_TARGET } from '../../wire/versions.ts';
+import { TLS_PROBE_TARGET } from '../../wire/http/handshake.ts';
 import { anonymousIdentity, UNKNOWN_RENEWAL } from '../access/authentication/authenticator.ts';
 import { CORRUPT_RULES } from '../access/authentication/node-access.ts';
 import { extractToken, parsePasswordToken } from '../access/authentication/tokens.ts';

@@ -3,9 +3,9 @@ import type { ConnectionOptions } from 'node:tls';
 import { WebSocket } from 'ws';
 
 import { systemClock } from '../../base/system-clock.ts';
+import { PEER_SUBPROTOCOL } from '../../wire/http/handshake.ts';
 import { DnsLookupQueue } from '../../wire/names/dns-lookup-queue.ts';
 import { type Endpoint, formatEndpoint } from '../../wire/names/endpoints.ts';
-import { PEER_SUBPROTOCOL } from '../../wire/versions.ts';
 import type { DialedSocket, DialPeer } from './frame-socket.ts';
 import { systemLookup } from './system-lookup.ts';
 import { socketLimits, zeroMask } from './websocket-options.ts';

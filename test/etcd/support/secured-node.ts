@@ -13,7 +13,7 @@ import { diffRules } from '../../../src/kv/access/difference.ts';
 import { type AccessRules, NO_RULES } from '../../../src/kv/access/rules.ts';
 import { hashToken } from '../../../src/server/access/authentication/tokens.ts';
 import { parseRulesFile, rulesFromFile } from '../../../src/server/access/authorization/rules-parser.ts';
-import { ADMIN_REQUEST_HEADER } from '../../../src/wire/versions.ts';
+import { ADMIN_REQUEST_HEADER } from '../../../src/wire/http/headers.ts';
 import { Cluster } from '../../support/harness/cluster.ts';
 import { waitFor } from '../../support/harness/wait-for.ts';
 

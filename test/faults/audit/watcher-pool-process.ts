@@ -12,6 +12,7 @@
 import { createInterface } from 'node:readline';
 import { WebSocket } from 'ws';
 
+import type * as Handshake from '../../../src/wire/http/handshake.ts';
 import type * as ClientCodec from '../../../src/wire/messages/client-codec.ts';
 import type { ClientMessage } from '../../../src/wire/messages/client-protocol.ts';
 import type * as Versions from '../../../src/wire/versions.ts';
@@ -20,7 +21,8 @@ import type * as Versions from '../../../src/wire/versions.ts';
 const built = async (name: string) =>
   await import(new URL(`../../../dist/wire/${name}.js`, import.meta.url).href);
 const { decodeServerFrame, encodeClientMessages }: typeof ClientCodec = await built('messages/client-codec');
-const { CLIENT_PROTOCOL, CLIENT_SUBPROTOCOL }: typeof Versions = await built('versions');
+const { CLIENT_SUBPROTOCOL }: typeof Handshake = await built('http/handshake');
+const { CLIENT_PROTOCOL }: typeof Versions = await built('versions');
 
 const [address = '', ...numbers] = process.argv.slice(2);
 const [connections = 0, watchesEach = 0, from = 0] = numbers.map(Number);

@@ -4,7 +4,7 @@
  */
 
 import { QuorateError } from '../../../src/wire/errors.ts';
-import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL } from '../../../src/wire/versions.ts';
+import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL } from '../../../src/wire/http/handshake.ts';
 import { link } from '../../support/faults/faultable-cluster.ts';
 import { ATTACKS } from '../../support/hostile.ts';
 import { MIB, residentBytes } from '../../support/process-memory.ts';

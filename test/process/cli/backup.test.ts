@@ -9,7 +9,7 @@ import { loadBackupState } from '../../../src/restore/backups/new-cluster.ts';
 import { openBackup } from '../../../src/restore/backups/read-backup.ts';
 import { WITHOUT_VALUES } from '../../../src/restore/inspection/offline-state.ts';
 import { SNAPSHOT_CHUNK_BYTES } from '../../../src/storage/index.ts';
-import { ADMIN_REQUEST_HEADER } from '../../../src/wire/versions.ts';
+import { ADMIN_REQUEST_HEADER } from '../../../src/wire/http/headers.ts';
 import { startCluster } from '../../support/cluster.ts';
 import { waitFor } from '../../support/harness/wait-for.ts';
 import { lostPuts, PutLoad } from '../../support/put-load.ts';

@@ -4,8 +4,9 @@
  */
 import { expect, test } from 'vitest';
 
+import { CLIENT_SUBPROTOCOL } from '../../../src/wire/http/handshake.ts';
+import { ADMIN_REQUEST_HEADER } from '../../../src/wire/http/headers.ts';
 import { parseEndpoint } from '../../../src/wire/names/endpoints.ts';
-import { ADMIN_REQUEST_HEADER, CLIENT_SUBPROTOCOL } from '../../../src/wire/versions.ts';
 import { startCluster } from '../../support/cluster.ts';
 import { openBrowser } from './browser.ts';
 

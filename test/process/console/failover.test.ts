@@ -5,7 +5,7 @@ import path from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 
-import { CLIENT_SUBPROTOCOL } from '../../../src/wire/versions.ts';
+import { CLIENT_SUBPROTOCOL } from '../../../src/wire/http/handshake.ts';
 import { planCluster } from '../../support/cluster.ts';
 import { Cluster } from '../../support/harness/cluster.ts';
 import { TestAuthority, writeKeys } from '../../support/test-authority.ts';

@@ -9,7 +9,7 @@ import path from 'node:path';
 import { expect, test } from 'vitest';
 
 import { readCertificates } from '../../../src/client/nodejs/tls-certificates.ts';
-import { PEER_SUBPROTOCOL } from '../../../src/wire/versions.ts';
+import { PEER_SUBPROTOCOL } from '../../../src/wire/http/handshake.ts';
 import { type LocalNode, planCluster, startCluster } from '../../support/cluster.ts';
 import { waitFor } from '../../support/harness/wait-for.ts';
 import { quorate } from '../cli/cli-process.ts';

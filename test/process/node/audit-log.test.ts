@@ -10,7 +10,7 @@ import { expect, test } from 'vitest';
 
 import { connect } from '../../../src/client/index.ts';
 import { derivePasswordKey } from '../../../src/server/access/authentication/passwords.ts';
-import { ADMIN_REQUEST_HEADER } from '../../../src/wire/versions.ts';
+import { ADMIN_REQUEST_HEADER } from '../../../src/wire/http/headers.ts';
 import { planCluster } from '../../support/cluster.ts';
 import { waitFor } from '../../support/harness/wait-for.ts';
 import { quorate } from '../cli/cli-process.ts';

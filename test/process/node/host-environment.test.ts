@@ -25,7 +25,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 
-import { ADMIN_REQUEST_HEADER } from '../../../src/wire/versions.ts';
+import { ADMIN_REQUEST_HEADER } from '../../../src/wire/http/headers.ts';
 import { EtcdConnection } from '../../support/etcd/connection.ts';
 import { RANGE } from '../../support/etcd/methods.ts';
 import { compileLibrary } from '../../support/faults/compile-library.ts';

@@ -5,7 +5,8 @@ import { connect as connectTcp } from 'node:net';
 import { expect, test } from 'vitest';
 
 import { connect } from '../../../src/client/index.ts';
-import { ADMIN_REQUEST_HEADER, CLIENT_SUBPROTOCOL } from '../../../src/wire/versions.ts';
+import { CLIENT_SUBPROTOCOL } from '../../../src/wire/http/handshake.ts';
+import { ADMIN_REQUEST_HEADER } from '../../../src/wire/http/headers.ts';
 import { planCluster } from '../../support/cluster.ts';
 import { freeAddresses } from '../../support/harness/free-ports.ts';
 import { waitFor } from '../../support/harness/wait-for.ts';

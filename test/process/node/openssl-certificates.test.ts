@@ -14,7 +14,7 @@ import { expect, test } from 'vitest';
 
 import { connect } from '../../../src/client/index.ts';
 import { readCertificates } from '../../../src/client/nodejs/tls-certificates.ts';
-import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL } from '../../../src/wire/versions.ts';
+import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL } from '../../../src/wire/http/handshake.ts';
 import { type LocalNode, planCluster } from '../../support/cluster.ts';
 import { freeAddresses } from '../../support/harness/free-ports.ts';
 import { waitFor } from '../../support/harness/wait-for.ts';

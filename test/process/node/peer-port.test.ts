@@ -11,10 +11,11 @@ import { expect, onTestFinished, test } from 'vitest';
 import { WebSocket } from 'ws';
 
 import type { TlsKeys } from '../../../src/transport/sockets/tls-keys.ts';
+import { PEER_SUBPROTOCOL } from '../../../src/wire/http/handshake.ts';
 import { encodePeerMessages } from '../../../src/wire/messages/peer-codec.ts';
 import type { JoinRequest } from '../../../src/wire/messages/peer-protocol.ts';
 import { memberId } from '../../../src/wire/names/member-id.ts';
-import { FEATURE_LEVELS, PEER_SUBPROTOCOL } from '../../../src/wire/versions.ts';
+import { FEATURE_LEVELS } from '../../../src/wire/versions.ts';
 import { type Cluster, planCluster } from '../../support/cluster.ts';
 import { readStatus } from '../../support/harness/status.ts';
 import { waitFor } from '../../support/harness/wait-for.ts';

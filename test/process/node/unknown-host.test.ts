@@ -4,7 +4,8 @@ import { request } from 'node:http';
 import { expect, test } from 'vitest';
 
 import { connect } from '../../../src/client/index.ts';
-import { ADMIN_REQUEST_HEADER, CLIENT_SUBPROTOCOL } from '../../../src/wire/versions.ts';
+import { CLIENT_SUBPROTOCOL } from '../../../src/wire/http/handshake.ts';
+import { ADMIN_REQUEST_HEADER } from '../../../src/wire/http/headers.ts';
 import { startCluster } from '../../support/cluster.ts';
 
 const UPGRADE = { connection: 'upgrade', upgrade: 'websocket', 'sec-websocket-protocol': CLIENT_SUBPROTOCOL };

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { type Db, QuorateError } from 'quorate-kv';
 
 import type { NodeStatus } from '../../../src/admin/status.ts';
-import { ADMIN_REQUEST_HEADER } from '../../../src/wire/versions.ts';
+import { ADMIN_REQUEST_HEADER } from '../../../src/wire/http/headers.ts';
 import type { LocalNode } from '../harness/local-node.ts';
 import { waitFor } from '../harness/wait-for.ts';
 import { contentsOf } from '../store-contents.ts';

@@ -1,7 +1,7 @@
 import { type Route, type RouteGroup, routeGroupOf } from '../../../src/admin/route.ts';
 import { ROUTES } from '../../../src/admin/routes.ts';
 import { HTTP_STATUS } from '../../../src/server/protocols/http/responses.ts';
-import { ADMIN_REQUEST_HEADER } from '../../../src/wire/versions.ts';
+import { ADMIN_REQUEST_HEADER } from '../../../src/wire/http/headers.ts';
 import { queryParametersOf } from './openapi.ts';
 
 /** Generates docs/reference/http.md. Its text is here, and its tables come from the code. */

@@ -4,7 +4,7 @@ import type * as v from 'valibot';
 import { errorSchema } from '../../../src/admin/failures.ts';
 import { type Route, routeGroupOf } from '../../../src/admin/route.ts';
 import { ROUTES } from '../../../src/admin/routes.ts';
-import { ADMIN_REQUEST_HEADER } from '../../../src/wire/versions.ts';
+import { ADMIN_REQUEST_HEADER } from '../../../src/wire/http/headers.ts';
 
 const PLACEHOLDER = /[A-Z]+$/u;
 const ADMIN_HEADER = {

@@ -3,6 +3,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
 import { type WebSocket, WebSocketServer } from 'ws';
 
+import { CLIENT_SUBPROTOCOL, TLS_PROBE_TARGET } from '../../../src/wire/http/handshake.ts';
 import { decodeClientFrame, encodeServerMessages } from '../../../src/wire/messages/client-codec.ts';
 import type {
   ClientLimits,
@@ -13,7 +14,6 @@ import type {
 } from '../../../src/wire/messages/client-protocol.ts';
 import { readLevelName } from '../../../src/wire/messages/read-level.ts';
 import { peekOperationType } from '../../../src/wire/operations/header.ts';
-import { CLIENT_SUBPROTOCOL, TLS_PROBE_TARGET } from '../../../src/wire/versions.ts';
 
 export type Hello = Extract<ClientMessage, { type: 'hello' }>;
 export type WriteMessage = Extract<ClientMessage, { type: 'write' }>;

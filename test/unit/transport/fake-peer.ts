@@ -1,8 +1,8 @@
 import { WebSocket } from 'ws';
 
+import { PEER_SUBPROTOCOL } from '../../../src/wire/http/handshake.ts';
 import { decodePeerFrame, encodePeerMessages } from '../../../src/wire/messages/peer-codec.ts';
 import type { PeerHello, PeerMessage } from '../../../src/wire/messages/peer-protocol.ts';
-import { PEER_SUBPROTOCOL } from '../../../src/wire/versions.ts';
 import { hello } from './hellos.ts';
 import type { TestNode } from './test-node.ts';
 import { until } from './test-node.ts';

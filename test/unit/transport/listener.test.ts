@@ -17,7 +17,7 @@ import type { AnyRequest, ListenerOptions } from '../../../src/transport/listene
 import { formatRawRejection } from '../../../src/transport/listener/rejections.ts';
 import { MAX_SMALL_CHUNKS } from '../../../src/transport/listener/small-chunk-guard.ts';
 import type { FrameSocket } from '../../../src/transport/sockets/frame-socket.ts';
-import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL } from '../../../src/wire/versions.ts';
+import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL } from '../../../src/wire/http/handshake.ts';
 import { testOverTrials } from '../../support/trials/trials.ts';
 import { ManualClock } from './manual-clock.ts';
 import { drainSockets, until } from './test-node.ts';

@@ -4,7 +4,7 @@ import { text } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
 
 import { type Listener, listen } from '../../../src/transport/listener/listener.ts';
-import { CLIENT_SUBPROTOCOL } from '../../../src/wire/versions.ts';
+import { CLIENT_SUBPROTOCOL } from '../../../src/wire/http/handshake.ts';
 
 /** Answers with the request, and with the number of listeners for the end of the connection. */
 async function listenHere(): Promise<Listener> {

@@ -11,7 +11,7 @@ import type { ListenerOptions } from '../../../src/transport/listener/listener-o
 import { MAX_SMALL_CHUNKS } from '../../../src/transport/listener/small-chunk-guard.ts';
 import type { FrameSocket } from '../../../src/transport/sockets/frame-socket.ts';
 import { certificateOf, type TlsKeys } from '../../../src/transport/sockets/tls-keys.ts';
-import { PEER_SUBPROTOCOL } from '../../../src/wire/versions.ts';
+import { PEER_SUBPROTOCOL } from '../../../src/wire/http/handshake.ts';
 import { TestAuthority } from '../../support/test-authority.ts';
 import { ManualClock } from './manual-clock.ts';
 import { until } from './test-node.ts';

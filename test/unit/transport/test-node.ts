@@ -10,9 +10,9 @@ import type { LinkCloseReason } from '../../../src/transport/peers/peer-link-dep
 import { PeerLinks } from '../../../src/transport/peers/peer-links.ts';
 import type { LinkWarning, PeerStats } from '../../../src/transport/peers/peer-links-types.ts';
 import type { FrameSocket } from '../../../src/transport/sockets/frame-socket.ts';
+import { PEER_SUBPROTOCOL } from '../../../src/wire/http/handshake.ts';
 import type { Genesis, PeerHello, PeerMessage } from '../../../src/wire/messages/peer-protocol.ts';
 import type { Endpoint } from '../../../src/wire/names/endpoints.ts';
-import { PEER_SUBPROTOCOL } from '../../../src/wire/versions.ts';
 import { identity, VOTERS } from './hellos.ts';
 
 export const HEARTBEAT_MS = 50;

@@ -7,7 +7,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 
 import { tokenIdOf } from '../../../kv/access/credentials.ts';
 import type { AccessRules, AccessToken } from '../../../kv/access/rules.ts';
-import { PASSWORD_TOKEN_PREFIX, TOKEN_SUBPROTOCOL } from '../../../wire/versions.ts';
+import { PASSWORD_TOKEN_PREFIX, TOKEN_SUBPROTOCOL } from '../../../wire/http/handshake.ts';
 
 const TOKEN_BYTES = 32;
 

@@ -2,7 +2,7 @@ import type { OutgoingHttpHeaders, ServerResponse } from 'node:http';
 
 import type { Principal } from '../../../kv/contract/principal.ts';
 import type { ErrorCode, QuorateError } from '../../../wire/errors.ts';
-import { ADMIN_REQUEST_HEADER } from '../../../wire/versions.ts';
+import { ADMIN_REQUEST_HEADER } from '../../../wire/http/headers.ts';
 import type { HttpBodies, ResponseBody } from './bodies.ts';
 
 /** Bodies up to this size are sent in one piece. */

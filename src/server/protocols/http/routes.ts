@@ -10,7 +10,7 @@ import { type RawRouteName, ROUTE_NAMES, ROUTES, type RouteName } from '../../..
 import { ETCD_VERSION } from '../../../etcd/contract/version.ts';
 import type { SenderIdentity } from '../../../kv/contract/principal.ts';
 import { invalidArgumentError, QuorateError } from '../../../wire/errors.ts';
-import { ADMIN_REQUEST_HEADER } from '../../../wire/versions.ts';
+import { ADMIN_REQUEST_HEADER } from '../../../wire/http/headers.ts';
 import { anonymousIdentity } from '../../access/authentication/authenticator.ts';
 import { callRoute, hasHandler, requirePermission } from '../../admin/call-route.ts';
 import type { AdminRequest } from '../../admin/handler.ts';

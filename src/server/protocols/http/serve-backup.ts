@@ -8,7 +8,7 @@ import { pipeline } from 'node:stream/promises';
 
 import { parseQuery } from '../../../admin/params.ts';
 import { ROUTES } from '../../../admin/routes.ts';
-import { WANTS_PROGRESS } from '../../../wire/versions.ts';
+import { WANTS_PROGRESS } from '../../../wire/http/headers.ts';
 import { enforceMinRate, saveBackup } from '../../admin/backups.ts';
 import type { HttpExchange } from './exchange.ts';
 

@@ -21,8 +21,12 @@ import { bindPorts } from '../../../../src/server/node/listeners.ts';
 import type { Logger } from '../../../../src/server/runtime/host/logger.ts';
 import { TlsDialer } from '../../../../src/transport/sockets/tls-dialer.ts';
 import { createPeerTlsContext, type TlsKeys } from '../../../../src/transport/sockets/tls-keys.ts';
+import {
+  CLIENT_SUBPROTOCOL,
+  PEER_SUBPROTOCOL,
+  TOKEN_SUBPROTOCOL,
+} from '../../../../src/wire/http/handshake.ts';
 import type { Endpoint } from '../../../../src/wire/names/endpoints.ts';
-import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL, TOKEN_SUBPROTOCOL } from '../../../../src/wire/versions.ts';
 import { accessStateOf } from '../../../support/access-rules.ts';
 import { authenticatorWith, tokenLines } from '../../../support/authenticator.ts';
 import { TestAuthority, writeKeys } from '../../../support/test-authority.ts';

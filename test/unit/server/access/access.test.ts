@@ -22,8 +22,12 @@ import type { BoundListeners } from '../../../../src/server/runtime/host/listeni
 import { exchangePeerStatus } from '../../../../src/transport/peers/peer-status-exchange.ts';
 import { TlsDialer } from '../../../../src/transport/sockets/tls-dialer.ts';
 import { createPeerTlsContext, type TlsKeys } from '../../../../src/transport/sockets/tls-keys.ts';
+import {
+  CLIENT_SUBPROTOCOL,
+  PEER_SUBPROTOCOL,
+  TOKEN_SUBPROTOCOL,
+} from '../../../../src/wire/http/handshake.ts';
 import { type Endpoint, parseEndpoints } from '../../../../src/wire/names/endpoints.ts';
-import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL, TOKEN_SUBPROTOCOL } from '../../../../src/wire/versions.ts';
 import { accessStateOf } from '../../../support/access-rules.ts';
 import { authenticatorWith, tokenLines } from '../../../support/authenticator.ts';
 import { freeAddresses } from '../../../support/harness/free-ports.ts';
