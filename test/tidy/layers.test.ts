@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-import { type Import, importsOf } from './imports.ts';
+import { type Import, importsOf, reachedFrom } from './imports.ts';
 import { LAYERS, RESTRICTED, SERVER_ORDER } from './layers.ts';
 import { codeFiles, isSimulatorCode, type SourceFile } from './repository.ts';
 
@@ -48,6 +48,14 @@ function violationsOf(file: SourceFile): readonly string[] {
 
 test('every import is allowed by test/tidy/layers.ts', () => {
   expect([...codeFiles('src'), ...codeFiles('test')].flatMap(violationsOf)).toEqual([]);
+});
+
+test('src/server holds only what a node loads', () => {
+  const imports = new Map(codeFiles('src/server').map((file) => [file.path, importsOf(file)]));
+  // A worker thread is started by its path, so no file imports it.
+  const entryPoints = ['src/server/index.ts', 'src/server/access/authentication/bcrypt-worker.ts'];
+  const loaded = reachedFrom(entryPoints, (file) => imports.get(file)?.map(({ target }) => target) ?? []);
+  expect([...imports.keys()].filter((file) => !loaded.has(file))).toEqual([]);
 });
 
 test('a violation names the file, the import and the rule', () => {
