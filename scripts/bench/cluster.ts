@@ -1,10 +1,10 @@
 /** One cluster of a contender, with its load generator. */
-import type { Instance } from './contenders/list.ts';
+import type { Instance } from './contenders/contract.ts';
 import { WarmGenerator } from './generator.ts';
 import { KEY_COUNT } from './keys.ts';
+import { PHASES, type Trial, type Workload } from './scenarios/contract.ts';
 import { fill } from './scenarios/fill.ts';
 import { assertSecured } from './scenarios/secured.ts';
-import { PHASES, type Trial, type Workload } from './workloads.ts';
 
 /** A contender with the settings of the run. */
 export type Entrant = Omit<Trial, 'instance' | 'generator'>;

@@ -9,8 +9,8 @@ import type { Readable, Writable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 
 import { waitFor } from '../../test/support/harness/wait-for.ts';
-import type { Contender } from './contenders/list.ts';
-import type { Order, Result } from './load.ts';
+import type { Contender } from './contenders/contract.ts';
+import type { Order, Result } from './load-protocol.ts';
 import { type CpuReading, type CpuShare, cpuBetween, readCpu } from './processes.ts';
 
 /** An acknowledged put. Times are in milliseconds since the epoch. */

@@ -1,5 +1,5 @@
 /** Chooses among 100,000 keys of 16 bytes. The Go generator chooses in the same way. */
-import type { Order } from './load.ts';
+import type { Order } from './load-protocol.ts';
 
 export const KEY_COUNT = 100_000;
 

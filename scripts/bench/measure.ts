@@ -1,7 +1,8 @@
 /** Runs workloads on a fresh cluster of one contender. */
 import { Cluster, type Entrant } from './cluster.ts';
-import type { Sample } from './run.ts';
-import { inPhaseOrder, isSupported, type Workload } from './workloads.ts';
+import type { Sample } from './results.ts';
+import type { Workload } from './scenarios/contract.ts';
+import { inPhaseOrder, isSupported } from './workloads.ts';
 
 /**
  * Yields one sample for each of the workloads that the contender supports. A failure becomes a sample too, so

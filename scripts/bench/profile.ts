@@ -20,7 +20,7 @@ import { startQuorate } from './contenders/quorate.ts';
 import { generate, LOAD } from './generator.ts';
 import { Inspector, type Profile } from './inspector.ts';
 import { KEY_COUNT } from './keys.ts';
-import type { Order } from './load.ts';
+import type { Order } from './load-protocol.ts';
 import { watchLoopShare } from './processes.ts';
 import { byFunction, byStage, type Share } from './profile-summary.ts';
 import { WORKLOADS } from './workloads.ts';

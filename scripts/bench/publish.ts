@@ -7,8 +7,8 @@ import { fileURLToPath } from 'node:url';
 import { type Bar, chart } from './chart.ts';
 import { COSTS, FIGURES, type FigureName } from './figure-names.ts';
 import { comparison, measuredWorkloads, ratiosOf } from './report.ts';
-import type { Run } from './run.ts';
-import type { Workload } from './workloads.ts';
+import type { Run } from './results.ts';
+import type { Workload } from './scenarios/contract.ts';
 
 const DOCS = new URL('../../docs/reference/', import.meta.url);
 export const RESULTS_FILE = fileURLToPath(new URL('benchmarks/results.json', DOCS));

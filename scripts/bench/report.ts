@@ -10,8 +10,9 @@ import {
   MAINTENANCE_PHASES,
 } from './figure-names.ts';
 import { EARLY_MS } from './generator.ts';
-import type { Run } from './run.ts';
-import { MAINTENANCE, WORKLOADS, type Workload } from './workloads.ts';
+import type { Run } from './results.ts';
+import type { Workload } from './scenarios/contract.ts';
+import { MAINTENANCE, WORKLOADS } from './workloads.ts';
 
 interface RepeatFigures {
   readonly repeat: number;

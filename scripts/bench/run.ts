@@ -9,45 +9,16 @@ import { howToInstall, provide } from '../../test/support/engine/system-packages
 import { GO } from '../../test/support/programs/go-programs.ts';
 import { describeEtcd, newestEtcd } from '../../test/support/programs/newest-etcd.ts';
 import { commandLineOf, commitOf, THIS_CHECKOUT } from './checkout.ts';
+import type { Contender } from './contenders/contract.ts';
 import { etcdGenerator } from './contenders/etcd.ts';
-import { type Contender, etcdContender, quorateIn } from './contenders/list.ts';
-import type { Figures } from './figure-names.ts';
+import { etcdContender, quorateIn } from './contenders/list.ts';
 import { measure } from './measure.ts';
 import { publish, RESULTS_FILE } from './publish.ts';
 import { report, utilization } from './report.ts';
+import type { Run } from './results.ts';
+import type { Workload } from './scenarios/contract.ts';
 import { ROUNDS_PER_REPEAT, takeTurns } from './take-turns.ts';
-import { DEFAULT_WORKLOADS, WORKLOADS, type Workload } from './workloads.ts';
-
-interface About {
-  readonly contender: string;
-  readonly workload: string;
-  readonly repeat: number;
-  /** The date of the earlier run from which the sample was taken, if any. */
-  readonly earlier?: string;
-}
-
-export type Sample = About & ({ readonly figures: Figures } | { readonly error: string });
-
-export interface Run {
-  readonly date: string;
-  readonly machine: string;
-  /** The version of Node.js. */
-  readonly node: string;
-  /** The commit of this tree. */
-  readonly commit: string;
-  /** The description of each contender, with its version, by name. */
-  contenders: Readonly<Record<string, string>>;
-  /** The duration of each measurement window. */
-  readonly seconds: number;
-  /** The warm-up before each window. */
-  readonly warmUpSeconds: number;
-  /** The number of completed repeats. */
-  repeats: number;
-  /** The number of rounds of each throughput workload. */
-  readonly rounds: number;
-  readonly scale: number;
-  readonly samples: Sample[];
-}
+import { DEFAULT_WORKLOADS, WORKLOADS } from './workloads.ts';
 
 interface NamedContender {
   readonly name: string;

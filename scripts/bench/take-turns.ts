@@ -4,8 +4,9 @@
  * paused with SIGSTOP, so that its snapshots and garbage collection cannot slow down another cluster.
  */
 import { Cluster, type Entrant } from './cluster.ts';
-import type { Sample } from './run.ts';
-import { inPhaseOrder, isSupported, type Workload } from './workloads.ts';
+import type { Sample } from './results.ts';
+import type { Workload } from './scenarios/contract.ts';
+import { inPhaseOrder, isSupported } from './workloads.ts';
 
 interface Turn {
   readonly entrant: Entrant;

@@ -1,5 +1,6 @@
 import { percentile } from '../../test/support/trials/figures.ts';
-import type { Driver, Result } from './load.ts';
+import type { Driver } from './drivers/contract.ts';
+import type { Result } from './load-protocol.ts';
 
 /** Each value begins with the time at which its put began, measured by this process's clock. */
 const STAMP_BYTES = 8;

@@ -47,12 +47,15 @@ test('each rule rejects its example', () => {
   expect(accepted(REJECTED)).toEqual([]);
 });
 
-test('a cycle of types and a file name in camel case are rejected', () => {
-  const found = lint([
-    { path: 'src/kv/a.ts', text: `import type { B } from './bB.ts'; export type A = B[];` },
-    { path: 'src/kv/bB.ts', text: `import type { A } from './a.ts'; export type B = A[];` },
-  ]);
-  expect(new Set(found.map(({ code }) => code))).toEqual(
-    new Set(['import(no-cycle)', 'unicorn(filename-case)']),
-  );
-});
+test.for(['src/kv', 'scripts/bench'])(
+  'a cycle of types and a file name in camel case are rejected in %s',
+  (dir) => {
+    const found = lint([
+      { path: `${dir}/a.ts`, text: `import type { B } from './bB.ts'; export type A = B[];` },
+      { path: `${dir}/bB.ts`, text: `import type { A } from './a.ts'; export type B = A[];` },
+    ]);
+    expect(new Set(found.map(({ code }) => code))).toEqual(
+      new Set(['import(no-cycle)', 'unicorn(filename-case)']),
+    );
+  },
+);

@@ -5,7 +5,7 @@ import path from 'node:path';
 
 import { run } from '../../../test/support/engine/command.ts';
 import { commandLineOf, THIS_CHECKOUT } from '../checkout.ts';
-import type { Place } from './servers.ts';
+import type { Place } from './contract.ts';
 
 export interface TlsFiles<T> {
   readonly ca: T;

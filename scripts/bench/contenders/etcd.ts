@@ -6,8 +6,8 @@ import { waitFor } from '../../../test/support/harness/wait-for.ts';
 import { buildGoProgram } from '../../../test/support/programs/go-programs.ts';
 import { newestEtcdctl } from '../../../test/support/programs/newest-etcd.ts';
 import { PERMITTED_PREFIX, tlsFilesIn, USER } from './certificates.ts';
-import type { Backups, Instance, StartOptions } from './list.ts';
-import { COMMAND_TIMEOUT_MS, launchServers, type Place, type Servers } from './servers.ts';
+import type { Backups, Instance, Place, StartOptions } from './contract.ts';
+import { COMMAND_TIMEOUT_MS, launchServers, type Servers } from './servers.ts';
 
 const SOURCE = fileURLToPath(new URL('../drivers/etcd-load.go', import.meta.url));
 const READY_MS = 30_000;

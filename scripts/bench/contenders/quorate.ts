@@ -10,8 +10,8 @@ import { initWhile, readStatus } from '../../../test/support/harness/status.ts';
 import { waitFor } from '../../../test/support/harness/wait-for.ts';
 import { commandLineOf, sdkOf, THIS_CHECKOUT } from '../checkout.ts';
 import { httpsStatus, PERMITTED_PREFIX, readTlsFiles, USER } from './certificates.ts';
-import type { Backups, Instance } from './list.ts';
-import { COMMAND_TIMEOUT_MS, launchServers, type Place, type Servers } from './servers.ts';
+import type { Backups, Instance, Place } from './contract.ts';
+import { COMMAND_TIMEOUT_MS, launchServers, type Servers } from './servers.ts';
 
 export interface QuorateInstance extends Instance {
   readonly term: () => Promise<number>;

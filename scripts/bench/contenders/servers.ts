@@ -6,17 +6,8 @@ import { freePorts } from '../../../test/support/harness/free-ports.ts';
 import { ProcessGroup } from '../../../test/support/harness/process-group.ts';
 import { type Command, SupervisedProcess } from '../../../test/support/harness/supervised-process.ts';
 import { issueCertificates } from './certificates.ts';
+import type { Place } from './contract.ts';
 import { withFsyncDelay } from './delay-fsync.ts';
-
-/** The ID, directories and ports of one server. */
-export interface Place {
-  readonly id: string;
-  readonly dataDir: string;
-  /** The directory with the server's certificates, if the cluster is secured. */
-  readonly tlsDir: string;
-  /** Free ports, as many as requested. */
-  readonly ports: readonly number[];
-}
 
 export interface Layout {
   readonly servers: number;

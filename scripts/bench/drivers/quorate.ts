@@ -1,7 +1,7 @@
 import type { Watch } from 'quorate-kv';
 
 import { sdkOf, THIS_CHECKOUT } from '../checkout.ts';
-import type { Driver } from '../load.ts';
+import type { Driver } from './contract.ts';
 
 /** Uses the public SDK, like any other program. */
 export async function open(targets: readonly string[], checkout?: string, tls?: string): Promise<Driver> {

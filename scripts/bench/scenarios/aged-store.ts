@@ -4,14 +4,14 @@
  */
 import { cp, rename, rm, stat } from 'node:fs/promises';
 
+import type { Server } from '../contenders/contract.ts';
 import { etcdGenerator } from '../contenders/etcd.ts';
-import type { Server } from '../contenders/list.ts';
 import type { Figures } from '../figure-names.ts';
 import { keyOf } from '../keys.ts';
-import type { Order } from '../load.ts';
+import type { Order } from '../load-protocol.ts';
 import { anonymousRssMib, cpuBetween, diskMib, readCpu } from '../processes.ts';
-import type { Trial } from '../workloads.ts';
 import { startAndAwaitKey } from './catch-up.ts';
+import type { Trial } from './contract.ts';
 
 const KEYS = 5_000;
 /** Each phase ends with a new key. A restarted node that has it has replayed the whole log. */

@@ -2,12 +2,12 @@
  * Kills a follower, writes 100,000 puts and starts it again. Measures the time until it has the last of them.
  */
 import { waitFor } from '../../../test/support/harness/wait-for.ts';
-import type { Instance, Server } from '../contenders/list.ts';
+import type { Instance, Server } from '../contenders/contract.ts';
 import type { Figures } from '../figure-names.ts';
 import { generate } from '../generator.ts';
 import { keyOf } from '../keys.ts';
 import { diskMib, peakRssMib } from '../processes.ts';
-import type { Trial } from '../workloads.ts';
+import type { Trial } from './contract.ts';
 
 export const MISSED_PUTS = 100_000;
 export const WAIT_TIMEOUT_MS = 90_000;

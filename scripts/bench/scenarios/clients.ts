@@ -2,7 +2,7 @@ import type { Db } from 'quorate-kv';
 
 import { sdkOf } from '../checkout.ts';
 import type { Figures } from '../figure-names.ts';
-import type { Trial } from '../workloads.ts';
+import type { Trial } from './contract.ts';
 
 /** Connects clients of the SDK in this process to the leader, and closes them after `use`. */
 export async function withClients(

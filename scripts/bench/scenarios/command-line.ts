@@ -4,7 +4,7 @@ import { median } from '../../../test/support/trials/figures.ts';
 import { commandLineOf } from '../checkout.ts';
 import type { Figures } from '../figure-names.ts';
 import { keyOf } from '../keys.ts';
-import type { Trial } from '../workloads.ts';
+import type { Trial } from './contract.ts';
 
 const RUNS = 3;
 /** Prints the user and system time of a command in seconds. Node.js cannot read these for a child. */

@@ -4,11 +4,11 @@
  * failure.
  */
 import { waitFor } from '../../../test/support/harness/wait-for.ts';
-import type { Server } from '../contenders/list.ts';
+import type { Server } from '../contenders/contract.ts';
 import type { Figures } from '../figure-names.ts';
 import { epochMs, generate } from '../generator.ts';
 import { keyOf } from '../keys.ts';
-import type { Trial } from '../workloads.ts';
+import type { Trial } from './contract.ts';
 
 interface Fault {
   readonly inject: (leader: Server) => Promise<unknown>;

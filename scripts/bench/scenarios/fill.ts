@@ -1,5 +1,5 @@
 import { etcdGenerator } from '../contenders/etcd.ts';
-import type { Trial } from '../workloads.ts';
+import type { Trial } from './contract.ts';
 
 /** Below etcd's default limit of 128 operations. */
 const TXN_PUTS = 100;

@@ -6,8 +6,8 @@ import type { Figures } from '../figure-names.ts';
 import { generate } from '../generator.ts';
 import { keyOf } from '../keys.ts';
 import { diskMib, peakRssMib } from '../processes.ts';
-import type { Trial } from '../workloads.ts';
 import { startAndAwaitKey } from './catch-up.ts';
+import type { Trial } from './contract.ts';
 
 const KEYS = 1_000_000;
 const PARTS = 10;

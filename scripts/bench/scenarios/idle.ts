@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import type { Figures } from '../figure-names.ts';
 import { anonymousRssMib, exactCpuMs, peakRssMib, resetPeakRss, watchGibPerDay } from '../processes.ts';
-import type { Trial } from '../workloads.ts';
+import type { Trial } from './contract.ts';
 
 interface Usage {
   readonly idleCpuMs: number;

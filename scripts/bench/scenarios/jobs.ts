@@ -7,8 +7,8 @@ import type { Db } from 'quorate-kv';
 import type { Figures } from '../figure-names.ts';
 import { keyOf } from '../keys.ts';
 import { cpuBetween, readCpu } from '../processes.ts';
-import type { Trial } from '../workloads.ts';
 import { withClients } from './clients.ts';
+import type { Trial } from './contract.ts';
 
 export interface Workers {
   readonly clients: number;

@@ -3,8 +3,8 @@ import { rm, stat } from 'node:fs/promises';
 
 import { etcdGenerator } from '../contenders/etcd.ts';
 import { keyOf, putsPerTxn, scattered } from '../keys.ts';
-import type { Workload } from '../workloads.ts';
 import { startAndAwaitKey } from './catch-up.ts';
+import type { Workload } from './contract.ts';
 
 export interface StoreSize {
   readonly keys: number;

@@ -8,14 +8,14 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { waitFor } from '../../../test/support/harness/wait-for.ts';
 import { percentile } from '../../../test/support/trials/figures.ts';
+import type { Backups, Instance, Members, Server } from '../contenders/contract.ts';
 import { ask } from '../contenders/etcd.ts';
-import type { Backups, Instance, Members, Server } from '../contenders/list.ts';
 import { COMMAND_TIMEOUT_MS } from '../contenders/servers.ts';
 import { type Figures, MAINTENANCE_PHASES } from '../figure-names.ts';
 import { epochMs, generate } from '../generator.ts';
-import type { Call } from '../load.ts';
+import type { Call } from '../load-protocol.ts';
 import { cpuBetween, readCpu } from '../processes.ts';
-import type { Trial } from '../workloads.ts';
+import type { Trial } from './contract.ts';
 import { fill } from './fill.ts';
 
 interface Cluster extends Instance {

@@ -1,9 +1,9 @@
 /** Offers five times the load that the cluster can handle, from clients with a timeout of one second. */
 import type { Figures } from '../figure-names.ts';
 import { generate } from '../generator.ts';
-import type { Order } from '../load.ts';
+import type { Order } from '../load-protocol.ts';
 import { peakRssMib } from '../processes.ts';
-import type { Trial } from '../workloads.ts';
+import type { Trial } from './contract.ts';
 
 const WARM_UP_MS = 4_000;
 const TIMES = 5;

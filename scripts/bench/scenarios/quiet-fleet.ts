@@ -5,12 +5,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { figure } from '../../../test/support/trials/figures.ts';
-import type { Instance, Server } from '../contenders/list.ts';
+import type { Instance, Server } from '../contenders/contract.ts';
 import type { Figures } from '../figure-names.ts';
 import { type ChangeResult, EXPIRY_MS, Fleet } from '../fleet/fleet.ts';
 import { epochMs } from '../generator.ts';
 import { cpuBetween, readCpu, watchGibPerDay } from '../processes.ts';
-import type { Trial, Workload } from '../workloads.ts';
+import type { Trial, Workload } from './contract.ts';
 
 export interface Phase {
   readonly name: 'steady' | 'change' | 'freeze' | 'kill';

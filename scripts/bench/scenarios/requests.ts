@@ -2,12 +2,12 @@
  * A closed loop against the leader, or against all nodes for local reads: the best case for each contender.
  * Some workloads use the followers instead.
  */
-import type { Instance, Server } from '../contenders/list.ts';
+import type { Instance, Server } from '../contenders/contract.ts';
 import type { Figures } from '../figure-names.ts';
 import { EARLY_MS } from '../generator.ts';
-import type { Order, Result } from '../load.ts';
+import type { Order, Result } from '../load-protocol.ts';
 import { peakRssMib, resetPeakRss } from '../processes.ts';
-import type { Workload } from '../workloads.ts';
+import type { Workload } from './contract.ts';
 
 export interface RequestsOrder extends Partial<Order> {
   readonly through?: 'followers';

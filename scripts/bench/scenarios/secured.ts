@@ -4,7 +4,7 @@ import { connect } from 'node:tls';
 
 import { FORBIDDEN_KEY, readTlsFiles } from '../contenders/certificates.ts';
 import { generate } from '../generator.ts';
-import type { Trial } from '../workloads.ts';
+import type { Trial } from './contract.ts';
 
 const TIMEOUT_MS = 10_000;
 

@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { median, percentile } from '../../../test/support/trials/figures.ts';
 import { setFsyncDelay } from '../contenders/delay-fsync.ts';
 import { type Ack, epochMs, generate } from '../generator.ts';
-import type { Workload } from '../workloads.ts';
+import type { Workload } from './contract.ts';
 
 const PER_SECOND = 30;
 const TIMEOUT_MS = 10_000;

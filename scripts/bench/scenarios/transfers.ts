@@ -6,9 +6,9 @@ import type { Db } from 'quorate-kv';
 import { waitFor } from '../../../test/support/harness/wait-for.ts';
 import type { Figures } from '../figure-names.ts';
 import { keyChooser, keyOf } from '../keys.ts';
-import type { Trial } from '../workloads.ts';
 import { MISSED_PUTS, startAndAwaitKey, WAIT_TIMEOUT_MS } from './catch-up.ts';
 import { withClients } from './clients.ts';
+import type { Trial } from './contract.ts';
 
 const PUTS_IN_FLIGHT = 64;
 const VALUES = Array.from({ length: PUTS_IN_FLIGHT }, () => new Uint8Array(randomBytes(256)));
