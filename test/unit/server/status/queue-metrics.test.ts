@@ -97,8 +97,9 @@ test('the page of the metrics port is built at most ten times per second, and th
     return knownStatus('n1');
   };
   const admin = adminOf(new Store(), 'auth off', { clock, status });
-  for (let round = 0; round < 15; round += 1)
+  for (let round = 0; round < 15; round += 1) {
     for (const viewer of [null, BOARD]) admin.metricsPage.render(viewer);
+  }
   expect(pages).toBe(10 + 15);
   clock.advance(1_000);
   admin.metricsPage.render(null);
