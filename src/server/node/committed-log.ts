@@ -12,7 +12,7 @@ export interface CommittedLog {
   readonly store: Pick<LogStore, 'read'>;
 }
 
-/** See `AdminRuntime.readLog`. A failed read fails only the request; the scrubber deals with a corrupt log. */
+/** See `AdminRuntime.readLog`. A failed read fails only the request; the scrubber handles a corrupt log. */
 export async function readCommittedEntries(
   { clusterId, raft, store }: CommittedLog,
   index: LogIndex,
