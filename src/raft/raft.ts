@@ -3,8 +3,6 @@ import type { Millis } from '../base/clock.ts';
 import {
   type DurableState,
   EMPTY_LIST,
-  type LeadershipStatus,
-  type LogWrite,
   type RaftInput,
   type RaftOptions,
   type RaftOutput,
@@ -13,30 +11,24 @@ import type { Membership, MembershipAt } from './contract/membership.ts';
 import type { LogIndex, LogOutline, Term, TermRun, WriteSeq } from './contract/types.ts';
 import { dispatchMessage } from './dispatch.ts';
 import { startElectionTimer } from './elections/campaign-timer.ts';
-import {
-  hasVoteRoundFailed,
-  onElectionTimer,
-  onVoteDurable,
-  sendElectionMessages,
-} from './elections/election.ts';
+import { hasVoteRoundFailed, onElectionTimer, onVoteDurable } from './elections/election.ts';
 import { hasCaughtUp, refreshQuorumLatency } from './elections/health.ts';
 import {
   endTransferIfDecided,
-  sendTimeoutNow,
   stepDownIfRemovedOrStalled,
   transferLeadership,
 } from './elections/leadership-transfer.ts';
 import { onLinkChange, onPartialMessage } from './elections/link-events.ts';
 import { onProcessPaused } from './elections/process-pause.ts';
 import { newFollower } from './elections/role-transitions.ts';
-import { requestStorageReadForPull, sendFetchedPullEntries } from './elections/serve-pull.ts';
+import { sendFetchedPullEntries } from './elections/serve-pull.ts';
 import { nextWakeAt } from './elections/wake-deadlines.ts';
 import { StepChecker } from './invariants/step-checker.ts';
 import { RaftLog } from './log/log.ts';
 import { WriteQueue } from './log/write-queue.ts';
-import { reconfigure, takeMembershipChange } from './members/reconfigure.ts';
-import { hasEntriesToApply, onEntriesFetchedForApply, takeEntriesToApply } from './replication/apply.ts';
-import { acknowledgeAppends, takeSnapshotOffer } from './replication/follower.ts';
+import { reconfigure } from './members/reconfigure.ts';
+import { hasOutput, takeOutput } from './output.ts';
+import { evictAppliedEntries, onEntriesFetchedForApply } from './replication/apply.ts';
 import {
   advanceCommit,
   checkQuorum,
@@ -44,7 +36,7 @@ import {
   propose,
   startReadIndex,
 } from './replication/leader.ts';
-import { cancelCompactedFetches, onEntriesFetchedForPeer, replicate } from './replication/replication.ts';
+import { cancelCompactedFetches, onEntriesFetchedForPeer } from './replication/replication.ts';
 import { ApplyProgress } from './state/apply-progress.ts';
 import { knownClusterTimeMs, recordClusterTime } from './state/cluster-time.ts';
 import { DiskLatencyEstimator } from './state/disk-latency.ts';
@@ -65,7 +57,8 @@ export class Raft {
   readonly #core: RaftState;
   /** Checks the invariants of the whole state after each step. Null in production. */
   readonly #checker: StepChecker | null;
-  #needsDrain = true;
+  /** The `wakeAt` for which the caller has set its timer; Infinity once it has passed the `wake` input. */
+  #timerAt: Millis = Infinity;
 
   private constructor(core: RaftState) {
     this.#core = core;
@@ -103,23 +96,25 @@ export class Raft {
     if (input.type === 'paused') onProcessPaused(core, input.forMs, now);
     // Check the deadlines before handling the input. A leader whose process was paused for too long then
     // steps down before it can confirm a read.
-    const isDue = now >= core.wakeAt;
-    if (isDue) checkDeadlines(core, now);
+    if (now >= core.wakeAt) checkDeadlines(core, now);
+    if (input.type === 'wake') this.#timerAt = Infinity;
     const wasCaughtUp = hasCaughtUp(core);
     handleInput(core, input, now);
-    if (!wasCaughtUp && hasCaughtUp(core)) {
-      // The node is now ready to lead (health.ts). A follower reports that to its leader in an extra
-      // response. The drain also recomputes `wakeAt`, because the node no longer delays its campaign.
-      if (core.role.kind === 'follower' && core.role.acked > 0) core.role.ackOwed = true;
-      this.#needsDrain = true;
+    // A follower that has become ready to lead (health.ts) reports that to its leader in an extra response.
+    if (!wasCaughtUp && hasCaughtUp(core) && core.role.kind === 'follower' && core.role.acked > 0) {
+      core.role.ackOwed = true;
     }
-    this.#needsDrain ||= isDue || input.type !== 'applied' || hasEntriesToApply(core);
     this.#checker?.afterStep();
   }
 
-  /** Whether `drain` may have output. While this is false, the `wakeAt` of the last drain is still valid. */
-  get needsDrain(): boolean {
-    return this.#needsDrain;
+  /**
+   * Whether `drain` has something to return: output, or a `wakeAt` that the caller's timer would miss. It
+   * follows from the state, whatever the inputs were.
+   */
+  needsDrain(now: Millis): boolean {
+    if (hasOutput(this.#core, now) || nextWakeAt(this.#core, now) < this.#timerAt) return true;
+    this.#checker?.checkSkippedDrain(() => takeOutput(this.#core, now));
+    return false;
   }
 
   /**
@@ -128,34 +123,15 @@ export class Raft {
    */
   drain(now: Millis): RaftOutput {
     const core = this.#core;
-    const { role } = core;
-    const persist = takePendingLogWrite(core, now);
-    if (role.kind === 'leader') {
+    if (core.role.kind === 'leader') {
       core.applyProgress.observeCommit(core.commitIndex, now);
-      refreshQuorumLatency(core, role, now);
-      replicate(core, role, now);
-      sendTimeoutNow(core, role, now);
-    } else {
-      sendElectionMessages(core);
-      acknowledgeAppends(core, now);
+      refreshQuorumLatency(core, core.role, now);
     }
-    requestStorageReadForPull(core);
-    const apply = takeEntriesToApply(core);
-    if (persist !== null) evictAppliedEntries(core);
-    core.wakeAt = nextWakeAt(core, now);
-    this.#needsDrain = false;
-    return {
-      persist,
-      messages: takeAll(core.outbox),
-      apply,
-      fetches: takeAll(core.fetches.requests),
-      results: takeAll(core.results),
-      regressedPeers: takeAll(core.regressedPeers),
-      snapshotFrom: takeSnapshotOffer(core),
-      members: takeMembershipChange(core),
-      leadership: takeLeadershipChange(core),
-      wakeAt: core.wakeAt,
-    };
+    const output = takeOutput(core, now);
+    core.wakeAt = output.wakeAt;
+    this.#timerAt = output.wakeAt;
+    this.#checker?.afterDrain(hasOutput(core, now));
+    return output;
   }
 
   /**
@@ -373,56 +349,6 @@ function onCompacted(core: RaftState, base: LogIndex): void {
   if (base <= core.log.baseIndex) return;
   core.log.compact(base);
   cancelCompactedFetches(core);
-}
-
-function takeAll<T>(queue: T[]): readonly T[] {
-  return queue.length === 0 ? EMPTY_LIST : queue.splice(0);
-}
-
-/**
- * Returns the unwritten changes to the term, vote and log as one atomic write. Returns null if nothing has
- * changed, or if too many writes are in flight.
- *
- * An idle node whose disk was slow needs a write to learn whether the disk has recovered. For that probe it
- * rewrites the unchanged term and vote.
- */
-function takePendingLogWrite(core: RaftState, now: Millis): LogWrite | null {
-  if (core.writes.inFlight >= core.options.maxWritesInFlight) return null;
-  const { lastHardState } = core.writes;
-  const hasChanged = lastHardState.term !== core.currentTerm || lastHardState.votedFor !== core.votedFor;
-  const isProbe = core.writes.inFlight === 0 && core.diskLatency.needsProbe(now);
-  if (!hasChanged && !isProbe && !core.log.hasUnwritten()) return null;
-  const hardState = hasChanged ? { term: core.currentTerm, votedFor: core.votedFor } : lastHardState;
-  const { truncateFrom, append } = core.log.takeUnwritten();
-  const seq = core.writes.recordIssuedWrite(hardState, core.log.lastIndex, now);
-  return {
-    seq,
-    hardState: hasChanged || isProbe ? hardState : null,
-    truncateFrom,
-    append,
-    commitHint: core.commitIndex,
-  };
-}
-
-/**
- * Evicts applied entries, which are also durable, from memory, down to `maxTailBytes`. A node that does not
- * lead keeps only a quarter of that, because it replicates no entries. If it is elected, it reads older
- * entries from disk. A leader without peers keeps none.
- */
-function evictAppliedEntries({ log, lastApplied, options, role }: RaftState): void {
-  if (role.kind !== 'leader') log.evictCachedEntries(lastApplied, options.maxTailBytes / 4);
-  else log.evictCachedEntries(lastApplied, role.peers.size === 0 ? 0 : options.maxTailBytes);
-}
-
-function takeLeadershipChange(core: RaftState): LeadershipStatus | null {
-  const { announced } = core;
-  const role = core.role.kind;
-  if (announced.term === core.currentTerm && announced.leader === core.leader && announced.role === role) {
-    return null;
-  }
-  const isTransfer = core.leader === null && core.transferTerm === core.currentTerm;
-  core.announced = { term: core.currentTerm, leader: core.leader, role, isTransfer };
-  return core.announced;
 }
 
 export function createRaftState(

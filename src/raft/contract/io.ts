@@ -30,8 +30,7 @@ import type {
  * 5. Once the time `wakeAt` is reached, pass a `wake` input before the next drain. `wakeAt` covers all of the
  *    core's timers, so an earlier `wake` is harmless but never needed. If the process was paused, pass a
  *    `paused` input before any other.
- * 6. Drain again while `raft.needsDrain` is true. Every input sets it, except an `applied` input that gives
- *    the core nothing new to do.
+ * 6. Drain again while `raft.needsDrain(now)` is true. If it is false, the last `wakeAt` still holds.
  *
  * Log indexes are ordered: base (the last compacted index) ≤ lastApplied ≤ commitIndex ≤ last, and durable ≤
  * last.

@@ -352,36 +352,46 @@ function advanceOnVoteTally(core: RaftState, role: Candidate, now: Millis): void
 }
 
 /**
- * Adds pending election messages to the outbox. Pre-vote requests are added immediately. Vote requests and
- * granted votes are added only after this node's vote is durable.
+ * Whether election messages are ready to be sent. Pre-vote requests are ready immediately, and vote requests
+ * and granted votes only after this node's vote is durable.
  */
-export function sendElectionMessages(core: RaftState): void {
-  switch (core.role.kind) {
+export function hasElectionMessages(core: RaftState): boolean {
+  const { role } = core;
+  switch (role.kind) {
     case 'preCandidate':
-      if (!core.role.hasSentRequests) requestPreVotes(core);
-      core.role.hasSentRequests = true;
-      return;
+      return !role.hasSentRequests;
     case 'candidate':
       // Request votes only once this node's own vote is durable. Otherwise a crash could make the node forget
       // its vote, and it could lead this term twice.
-      if (core.role.hasSentRequests || !isVoteDurable(core, core.id)) return;
-      core.role.hasSentRequests = true;
-      return requestVotes(core, core.role);
+      return !role.hasSentRequests && isVoteDurable(core, core.id);
     case 'follower':
       // Send the grant only once the vote is durable (thesis §3.8).
-      if (core.role.voteOwedTo === null || !isVoteDurable(core, core.role.voteOwedTo)) return;
-      core.outbox.push({
-        type: 'voteResponse',
-        from: core.id,
-        to: core.role.voteOwedTo,
-        term: core.currentTerm,
-        granted: true,
-        clusterTime: core.clusterTime,
-      });
-      core.role.voteOwedTo = null;
-      return;
+      return role.voteOwedTo !== null && isVoteDurable(core, role.voteOwedTo);
     case 'leader':
-      return;
+      return false;
+  }
+}
+
+/** Adds the election messages that are ready to the outbox. */
+export function sendElectionMessages(core: RaftState): void {
+  if (!hasElectionMessages(core)) return;
+  const { role } = core;
+  if (role.kind === 'preCandidate') {
+    role.hasSentRequests = true;
+    requestPreVotes(core);
+  } else if (role.kind === 'candidate') {
+    role.hasSentRequests = true;
+    requestVotes(core, role);
+  } else if (role.kind === 'follower' && role.voteOwedTo !== null) {
+    core.outbox.push({
+      type: 'voteResponse',
+      from: core.id,
+      to: role.voteOwedTo,
+      term: core.currentTerm,
+      granted: true,
+      clusterTime: core.clusterTime,
+    });
+    role.voteOwedTo = null;
   }
 }
 

@@ -66,13 +66,17 @@ function readiness({ health }: Progress): number {
   return Number(isReadyToLead(health));
 }
 
+export function isTimeoutNowDue(core: RaftState, leader: Leader, now: Millis): boolean {
+  return core.transfer !== null && now >= timeoutNowDeadline(core, leader, core.transfer);
+}
+
 /**
  * Sends `timeoutNow` to the target of a leadership transfer once the target has the whole log. Repeats the
  * message every heartbeat interval, because it may get lost.
  */
 export function sendTimeoutNow(core: RaftState, leader: Leader, now: Millis): void {
   const { transfer } = core;
-  if (transfer === null || now < timeoutNowDeadline(core, leader, transfer)) return;
+  if (transfer === null || !isTimeoutNowDue(core, leader, now)) return;
   transfer.timeoutNowSentAt = now;
   core.outbox.push({
     type: 'timeoutNow',

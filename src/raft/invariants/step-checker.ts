@@ -1,3 +1,5 @@
+import { invariant } from '../../base/assert.ts';
+import type { RaftOutput } from '../contract/io.ts';
 import type { RaftState } from '../state/raft-state.ts';
 import { checkCheapStateInvariants, checkExpensiveStateInvariants } from './state-invariants.ts';
 import {
@@ -28,5 +30,18 @@ export class StepChecker {
     if (core.options.checkInvariants !== 'all') return;
     checkExpensiveStateInvariants(core);
     checkCommitIsOnQuorum(this.#before, core);
+  }
+
+  /** Checks a drain that `needsDrain` has called unnecessary. An empty one changes no state. */
+  checkSkippedDrain(drain: () => RaftOutput): void {
+    const { wakeAt: _, ...output } = drain();
+    const isEmpty = (field: unknown): boolean =>
+      field === null || (Array.isArray(field) && field.length === 0);
+    invariant(Object.values(output).every(isEmpty), 'a skipped drain must be empty');
+  }
+
+  /** Otherwise the caller would drain in an endless loop. */
+  afterDrain(hasMoreOutput: boolean): void {
+    invariant(!hasMoreOutput, 'a drain must leave no output');
   }
 }

@@ -73,13 +73,16 @@ function appendMembership(core: RaftState, leader: Leader, membership: Membershi
   }
 }
 
-/** Returns the current membership if it changed or became committed since the last call; otherwise null. */
+/** Whether the membership has changed or become committed since the last `takeMembershipChange`. */
+export function hasMembershipChanged({ commitIndex, log, announcedMembers: announced }: RaftState): boolean {
+  const isCommitted = commitIndex >= log.membershipIndex;
+  return announced?.membership !== log.membership || announced.isCommitted !== isCommitted;
+}
+
 export function takeMembershipChange(core: RaftState): EffectiveMembership | null {
-  const { commitIndex, log, announcedMembers: announced } = core;
-  const { membership, membershipIndex: index } = log;
-  const isCommitted = commitIndex >= index;
-  if (announced?.membership === membership && announced.isCommitted === isCommitted) return null;
-  core.announcedMembers = { membership, index, isCommitted };
+  if (!hasMembershipChanged(core)) return null;
+  const { membership, membershipIndex: index } = core.log;
+  core.announcedMembers = { membership, index, isCommitted: core.commitIndex >= index };
   return core.announcedMembers;
 }
 

@@ -15,17 +15,31 @@ const APPLY_FETCH_SIZE_FACTOR = 8;
  * only after it is durable on this node, so that a restart never finds an applied entry missing from the log.
  */
 export function takeEntriesToApply(core: RaftState): readonly Entry[] {
-  if (!hasEntriesToApply(core)) return EMPTY_LIST;
-  // Let storage read the next range while the state machine applies this one, but only if all earlier ranges
-  // are applied. That limits the read-ahead, so replaying a long log needs little memory.
-  const mayFetch = core.lastApplied >= core.applying;
+  if (!canTakeEntriesToApply(core)) return EMPTY_LIST;
+  const mayFetch = mayReadAhead(core);
   const ready = takeAvailableEntries(core);
   if (mayFetch && hasEntriesToApply(core)) fetchEntriesToApply(core);
   return ready;
 }
 
+/** Whether `takeEntriesToApply` would return entries, or request them from storage. */
+export function canTakeEntriesToApply(core: RaftState): boolean {
+  if (!hasEntriesToApply(core)) return false;
+  const { applying, fetches, log } = core;
+  const isAvailable = fetches.applyEntries.length > 0 || applying + 1 >= log.tailFirst;
+  return isAvailable || (mayReadAhead(core) && fetches.applyFetch === null);
+}
+
+/**
+ * Storage reads the next range while the state machine applies this one, but only if all earlier ranges are
+ * applied. That limits the read-ahead, so replaying a long log needs little memory.
+ */
+function mayReadAhead({ lastApplied, applying }: RaftState): boolean {
+  return lastApplied >= applying;
+}
+
 /** Whether some committed and durable entries have not been passed to the state machine yet. */
-export function hasEntriesToApply(core: RaftState): boolean {
+function hasEntriesToApply(core: RaftState): boolean {
   return core.applying < lastApplicableIndex(core);
 }
 
@@ -75,4 +89,14 @@ export function onEntriesFetchedForApply(core: RaftState, entries: readonly Entr
   );
   invariant(last.index === core.applying + entries.length, 'storage must return contiguous entries');
   invariant(last.index <= lastApplicableIndex(core), 'storage must return only the requested entries');
+}
+
+/**
+ * Evicts applied entries, which are also durable, from memory, down to `maxTailBytes`. A node that does not
+ * lead keeps only a quarter of that, because it replicates no entries. If it is elected, it reads older
+ * entries from disk. A leader without peers keeps none.
+ */
+export function evictAppliedEntries({ log, lastApplied, options, role }: RaftState): void {
+  if (role.kind !== 'leader') log.evictCachedEntries(lastApplied, options.maxTailBytes / 4);
+  else log.evictCachedEntries(lastApplied, role.peers.size === 0 ? 0 : options.maxTailBytes);
 }

@@ -1,7 +1,7 @@
 import { invariant } from '../../base/assert.ts';
 import type { Millis } from '../../base/clock.ts';
 import type { AppendEntries, InstallSnapshot } from '../contract/message.ts';
-import type { LogPosition, MemberId } from '../contract/types.ts';
+import type { LogIndex, LogPosition, MemberId } from '../contract/types.ts';
 import { ownHealth } from '../elections/health.ts';
 import { recordLeaderContact } from '../elections/leader-contact.ts';
 import { recordClusterTime } from '../state/cluster-time.ts';
@@ -169,15 +169,25 @@ function canDeferResponse(core: RaftState, follower: Follower, message: AppendEn
   return message.entries.length > 0 && matched > core.writes.durable.index && !confirmsRead && !isOverdue;
 }
 
+/** Whether this node owes its leader a response, or has more durable entries than it has acknowledged. */
+export function isAcknowledgementDue(core: RaftState): boolean {
+  const { role, leader, writes } = core;
+  if (role.kind !== 'follower' || leader === null || writes.durable.term !== core.currentTerm) return false;
+  return role.ackOwed || durableMatchIndex(core, role) > role.acked;
+}
+
+function durableMatchIndex({ writes }: RaftState, role: Follower): LogIndex {
+  return Math.min(writes.durable.index, role.accepted);
+}
+
 /**
  * Acknowledges to the leader the entries that are durable here and match the leader's log. Called once per
  * `drain`, so one response covers any number of appends and writes.
  */
 export function acknowledgeAppends(core: RaftState, now: Millis): void {
-  const { role, leader, writes } = core;
-  if (role.kind !== 'follower' || leader === null || writes.durable.term !== core.currentTerm) return;
-  const matchIndex = Math.min(writes.durable.index, role.accepted);
-  if (!role.ackOwed && matchIndex <= role.acked) return;
+  const { role, leader } = core;
+  if (role.kind !== 'follower' || leader === null || !isAcknowledgementDue(core)) return;
+  const matchIndex = durableMatchIndex(core, role);
   role.acked = matchIndex;
   role.ackedAt = now;
   role.ackOwed = false;

@@ -25,36 +25,59 @@ const EMPTY_BATCH: EntryBatch = { entries: EMPTY_LIST, bytes: 0 };
  */
 type SharedBatches = Map<LogIndex, EntryBatch>;
 
+/** Whether `replicate` has anything to do. */
+export function needsReplication(core: RaftState, leader: Leader, now: Millis): boolean {
+  if (leader.reads.hasUnsent) return true;
+  const maxSilentMs = heartbeatThresholdMs(core, leader, now);
+  for (const peer of leader.peers.values()) {
+    if (canSendEntries(core, peer) || needsEmptyMessage(core, leader, peer, maxSilentMs, now)) return true;
+  }
+  return false;
+}
+
 /**
  * Sends each peer the entries that it lacks, once per drain. So all proposals since the last drain share an
- * append, and appends get larger as the load grows. A peer that gets no entries may get an empty append,
- * which serves as a heartbeat, requests a ReadIndex confirmation, announces a new commit index, or probes
- * where the logs match.
+ * append, and appends get larger as the load grows.
  */
 export function replicate(core: RaftState, leader: Leader, now: Millis): void {
-  const { log } = core;
   const maxSilentMs = heartbeatThresholdMs(core, leader, now);
   let batches: SharedBatches | undefined;
   for (const peer of leader.peers.values()) {
-    const isCompacted = log.isCompacted(peer.nextIndex);
-    if (!isCompacted && peer.nextIndex <= log.lastIndex) {
+    if (canSendEntries(core, peer)) {
       batches ??= new Map();
       const hasSentEntries = sendEntries(core, leader, peer, batches, now);
       if (hasSentEntries) continue;
     }
-    const needsHeartbeat =
-      now - peer.sentAt >= maxSilentMs ||
-      (peer.readSeqSent < leader.reads.latest && shouldConfirmRead(core, leader, peer, now));
-    if (isCompacted) {
-      if (needsHeartbeat) offerSnapshot(core, leader, peer, now);
-    } else if (
-      needsHeartbeat ||
-      (peer.state === 'probe' ? peer.canSendEntries : now >= peer.commitNotificationDueAt)
-    ) {
-      sendAppend(core, leader, peer, EMPTY_BATCH, now);
-    }
+    if (!needsEmptyMessage(core, leader, peer, maxSilentMs, now)) continue;
+    if (core.log.isCompacted(peer.nextIndex)) offerSnapshot(core, leader, peer, now);
+    else sendAppend(core, leader, peer, EMPTY_BATCH, now);
   }
   leader.reads.markSent(now);
+}
+
+/** Whether the peer lacks entries that its window admits, and does not wait for storage to read them. */
+function canSendEntries({ log }: RaftState, peer: Progress): boolean {
+  const { nextIndex } = peer;
+  if (nextIndex > log.lastIndex || log.isCompacted(nextIndex) || !peer.canSendEntries) return false;
+  return nextIndex >= log.tailFirst || peer.fetch === null;
+}
+
+/**
+ * Whether a peer that gets no entries needs an empty append, or the offer of a snapshot. Both serve as a
+ * heartbeat and request a ReadIndex confirmation. An append also announces a new commit index, or probes
+ * where the logs match.
+ */
+function needsEmptyMessage(
+  core: RaftState,
+  leader: Leader,
+  peer: Progress,
+  maxSilentMs: Millis,
+  now: Millis,
+): boolean {
+  if (now - peer.sentAt >= maxSilentMs) return true;
+  if (peer.readSeqSent < leader.reads.latest && shouldConfirmRead(core, leader, peer, now)) return true;
+  if (core.log.isCompacted(peer.nextIndex)) return false;
+  return peer.state === 'probe' ? peer.canSendEntries : now >= peer.commitNotificationDueAt;
 }
 
 /**
@@ -78,7 +101,7 @@ function sendEntries(
   now: Millis,
 ): boolean {
   let hasSent = false;
-  while (peer.nextIndex <= core.log.lastIndex && peer.canSendEntries) {
+  while (canSendEntries(core, peer)) {
     const batch = nextBatch(core, peer, batches);
     if (batch === null) break;
     sendAppend(core, leader, peer, batch, now);
@@ -147,7 +170,7 @@ function nextBatch(core: RaftState, peer: Progress, batches: SharedBatches): Ent
   if (nextIndex < log.tailFirst) {
     // Read from disk only once the logs are known to match. In the probe state the peer will probably reject
     // the append, so the leader sends it without entries.
-    if (peer.state === 'replicate' && peer.fetch === null) {
+    if (peer.state === 'replicate') {
       peer.fetch = requestFetch(core, { from: nextIndex, to: log.tailFirst - 1, maxBytes });
     }
     return null;

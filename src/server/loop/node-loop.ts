@@ -374,6 +374,9 @@ export class NodeLoop {
       case 'peerMessages':
         return receivePeerMessages(event.peer, event.messages, this.#peerHandlers, now);
       case 'persisted':
+        this.#raft.step(event, now);
+        if (this.#raft.isDiskDegraded !== this.clients.members.isDiskDegraded) this.#diskHealthChanged();
+        return;
       case 'fetched':
       case 'compacted':
       case 'reconfigure':
@@ -461,7 +464,7 @@ export class NodeLoop {
     for (let round = 0; ; round += 1) {
       this.#writes.flush(now);
       this.#reads.flush(now);
-      if (!this.#raft.needsDrain) return;
+      if (!this.#raft.needsDrain(now)) return;
       // Leave the remaining output to the next turn, so that the sockets are read in between.
       if (round === MAX_ROUNDS || (round > 0 && this.#applier.isBehind)) {
         return this.#raftTimer.runBy(IMMEDIATELY);
@@ -486,7 +489,6 @@ export class NodeLoop {
     if (output.snapshotFrom !== null) this.#deps.needsSnapshot(output.snapshotFrom);
     for (const peer of output.regressedPeers) this.#deps.peers.send(peer, { type: 'logRegression' });
     if (output.leadership !== null) this.#leadershipChanged(output.leadership, now);
-    if (this.#raft.isDiskDegraded !== this.clients.members.isDiskDegraded) this.#diskHealthChanged();
     for (const settled of output.results) this.#onRaftResult(settled, now);
     if (output.apply.length > 0) this.#apply(output.apply, now);
   }

@@ -191,6 +191,8 @@ export class SimulatedNode {
   #drain(): void {
     if (this.#raft === null) return;
     const { invariants } = this.#world;
+    // The core checks that a drain is empty if it has called it unnecessary.
+    this.#raft.needsDrain(this.#world.time.now);
     const output = this.#raft.drain(this.#world.time.now);
     this.#pauses.expectTurnAt(output.wakeAt);
     this.#persist(output);

@@ -16,8 +16,8 @@ export const RAFT: readonly Mutant[] = [
     effect:
       'A follower acknowledges entries that are only in memory. An acknowledged write is lost in a power cut.',
     file: 'src/raft/replication/follower.ts',
-    find: 'const matchIndex = Math.min(writes.durable.index, role.accepted);',
-    replace: 'const matchIndex = role.accepted;',
+    find: 'return Math.min(writes.durable.index, role.accepted);',
+    replace: 'return role.accepted;',
     detector: { simulator: { minutes: 0.1, snapshots: 'never' } },
   },
   {
@@ -25,8 +25,8 @@ export const RAFT: readonly Mutant[] = [
     effect:
       'A follower acknowledges entries of a term that is not durable. After a crash it accepts an older leader, which replaces them.',
     file: 'src/raft/replication/follower.ts',
-    find: "if (role.kind !== 'follower' || leader === null || writes.durable.term !== core.currentTerm) return;",
-    replace: "if (role.kind !== 'follower' || leader === null) return;",
+    find: "if (role.kind !== 'follower' || leader === null || writes.durable.term !== core.currentTerm) return false;",
+    replace: "if (role.kind !== 'follower' || leader === null) return false;",
     detector: { simulator: { snapshots: 'never' } },
   },
   {
@@ -34,8 +34,8 @@ export const RAFT: readonly Mutant[] = [
     effect:
       'A follower acknowledges its whole log instead of the part that this leader has matched. Entries that the leader never sent count as copies, and a write without a majority is acknowledged.',
     file: 'src/raft/replication/follower.ts',
-    find: 'const matchIndex = Math.min(writes.durable.index, role.accepted);',
-    replace: 'const matchIndex = writes.durable.index;',
+    find: 'return Math.min(writes.durable.index, role.accepted);',
+    replace: 'return writes.durable.index;',
     detector: { test: 'test/unit/raft/log-repair.test.ts' },
   },
   {
@@ -307,6 +307,14 @@ export const RAFT: readonly Mutant[] = [
     detector: { simulator: { snapshots: 'never', load: 'light' } },
   },
   {
+    name: 'raft-drain-skipped',
+    effect: 'A follower does not notice that it owes an acknowledgement, so each write waits for a heartbeat.',
+    file: 'src/raft/output.ts',
+    find: 'hasElectionMessages(core) || isAcknowledgementDue(core)',
+    replace: 'hasElectionMessages(core)',
+    detector: { simulator: { minutes: 0.1, load: 'light' } },
+  },
+  {
     name: 'raft-snapshot-applied-twice',
     effect:
       'After a start from a snapshot, all entries of the log are applied, including those that the snapshot contains. They take effect twice.',
@@ -362,7 +370,7 @@ export const RAFT: readonly Mutant[] = [
     name: 'raft-two-step-vote-write',
     effect:
       'The vote is written first, and its term only with the next write. After a crash in between, the node votes again in the same term.',
-    file: 'src/raft/raft.ts',
+    file: 'src/raft/output.ts',
     find: 'const hardState = hasChanged ? { term: core.currentTerm, votedFor: core.votedFor } : lastHardState;',
     replace: `const term = lastHardState.votedFor === core.votedFor ? core.currentTerm : lastHardState.term;
   const hardState = hasChanged ? { term, votedFor: core.votedFor } : lastHardState;`,
@@ -373,8 +381,8 @@ export const RAFT: readonly Mutant[] = [
     effect:
       'A vote is sent before it is durable. After a power cut the node votes again, and one term has two leaders.',
     file: 'src/raft/elections/election.ts',
-    find: 'if (core.role.voteOwedTo === null || !isVoteDurable(core, core.role.voteOwedTo)) return;',
-    replace: 'if (core.role.voteOwedTo === null) return;',
+    find: 'return role.voteOwedTo !== null && isVoteDurable(core, role.voteOwedTo);',
+    replace: 'return role.voteOwedTo !== null;',
     detector: { simulator: { snapshots: 'never' } },
   },
   {
@@ -382,8 +390,8 @@ export const RAFT: readonly Mutant[] = [
     effect:
       'A candidate requests votes before its own vote is durable. After a crash it can lead the same term twice, and replicas apply different writes.',
     file: 'src/raft/elections/election.ts',
-    find: 'if (core.role.hasSentRequests || !isVoteDurable(core, core.id)) return;',
-    replace: 'if (core.role.hasSentRequests) return;',
+    find: 'return !role.hasSentRequests && isVoteDurable(core, core.id);',
+    replace: 'return !role.hasSentRequests;',
     detector: { simulator: { snapshots: 'never' } },
   },
   {

@@ -133,7 +133,7 @@ export class FixtureNode {
     const forMs = this.#pauses.takePauseMs(this.#fixture.now);
     if (forMs > 0) this.#raft.step({ type: 'paused', forMs }, this.#fixture.now);
     for (const input of inputs) this.#raft.step(input, this.#fixture.now);
-    if (this.#raft.needsDrain) this.#drain();
+    if (this.#raft.needsDrain(this.#fixture.now)) this.#drain();
     else this.#pauses.expectTurnAt(this.wakeAt);
   }
 
