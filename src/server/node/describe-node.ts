@@ -27,7 +27,7 @@ import { PACKAGE_VERSION } from '../runtime/host/package-files.ts';
 import { NodeMetrics } from '../runtime/metrics/node-metrics.ts';
 import { isCommittedVoter, isReplicaEligible, notReadyReason, type Readiness } from '../status/readiness.ts';
 import type { NodeRuntime } from './node-runtime.ts';
-import type { RuntimeLifecycle } from './runtime-lifecycle.ts';
+import type { RuntimeLifecycle } from './runtime-loader.ts';
 
 /**
  * The objects from which the node's status is built. The field `lifecycle` manages the node's Raft core and

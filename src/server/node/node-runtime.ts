@@ -38,8 +38,8 @@ import { NodeMetrics } from '../runtime/metrics/node-metrics.ts';
 import { RecentLoad } from '../runtime/metrics/recent-load.ts';
 import { CatchUpProgress } from './catch-up-progress.ts';
 import { readCommittedEntries } from './committed-log.ts';
-import { buildLoopOptions } from './loop-options.ts';
 import { createInternalErrorLogger, toLoopError } from './node-errors.ts';
+import { buildLoopOptions } from './runtime-options.ts';
 import type { RuntimeCallbacks, RuntimeDeps, RuntimeStores } from './runtime-types.ts';
 
 /**

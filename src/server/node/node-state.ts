@@ -10,7 +10,7 @@
  */
 import type { Peers } from '../cluster/peers.ts';
 import type { NodeDirectory } from '../runtime/host/node-host.ts';
-import type { RuntimeLifecycle } from './runtime-lifecycle.ts';
+import type { RuntimeLifecycle } from './runtime-loader.ts';
 
 interface MemberParts {
   readonly directory: NodeDirectory;

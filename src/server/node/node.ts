@@ -62,7 +62,7 @@ import {
   peersOf,
   pendingDirectoryOperation,
 } from './node-state.ts';
-import { RuntimeLifecycle } from './runtime-lifecycle.ts';
+import { RuntimeLifecycle } from './runtime-loader.ts';
 import { logStartProgress } from './start-progress.ts';
 
 const WITHOUT_STATE =

@@ -80,7 +80,7 @@ export const SERVER: readonly Mutant[] = [
     name: 'server-old-state-kept-while-installing',
     effect:
       'A node builds the state of a fetched snapshot before it has released its old one. If the keys fill half of its heap, it aborts at every start.',
-    file: 'src/server/node/runtime-lifecycle.ts',
+    file: 'src/server/node/runtime-loader.ts',
     find: 'this.#closeRuntime(this.#runtime); this.#enqueue(() => this.#installSnapshotAndOpen(manifest));',
     replace:
       'const old = this.#runtime; this.#closeRuntime(old); this.#enqueue(() => this.#installSnapshotAndOpen(manifest).then(() => old.halt()));',
@@ -205,7 +205,7 @@ export const SERVER: readonly Mutant[] = [
     name: 'server-quarantined-node-serves',
     effect:
       'A node that knows that its state is wrong disconnects its clients, but serves new ones from that state.',
-    file: 'src/server/node/runtime-lifecycle.ts',
+    file: 'src/server/node/runtime-loader.ts',
     find: 'return this.#guard.isQuarantined || this.#runtime?.isStalled === true ? null : this.#runtime;',
     replace: 'return this.#runtime?.isStalled === true ? null : this.#runtime;',
     detector: { test: 'test/property/sim/wrong-state.test.ts' },

@@ -3,7 +3,7 @@
 import type { MemberId } from '../../../../../src/raft/contract/types.ts';
 import { resolveSettings } from '../../../../../src/server/config/resolve.ts';
 import type { NodeRuntime } from '../../../../../src/server/node/node-runtime.ts';
-import { RuntimeLifecycle } from '../../../../../src/server/node/runtime-lifecycle.ts';
+import { RuntimeLifecycle } from '../../../../../src/server/node/runtime-loader.ts';
 import { systemHost } from '../../../../../src/server/node/system-host.ts';
 import { type HostClock, type NodeHost } from '../../../../../src/server/runtime/host/node-host.ts';
 import { IncidentLog } from '../../../../../src/server/runtime/metrics/incident-log.ts';

@@ -18,7 +18,7 @@ import { RollbackDetector } from '../cluster/divergence/rollback-detector.ts';
 import { genesisMembership } from '../cluster/members/genesis-members.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import { rejectForwardedWrites } from '../loop/peer-messages.ts';
-import { type ComparisonStatus, StateGuard } from '../maintenance/integrity/state-guard.ts';
+import { type ComparisonStatus, StateGuard } from '../maintenance/integrity/state-repair.ts';
 import type { StateOptions } from '../maintenance/snapshots/chunks.ts';
 import { SnapshotInstaller } from '../maintenance/snapshots/installer.ts';
 import { type RestoredState, restoreState, stateOptions } from '../maintenance/snapshots/restore.ts';
