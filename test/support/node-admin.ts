@@ -1,9 +1,13 @@
+import type { StateMachine } from '../../src/kv/state-machine.ts';
 import { NodeAccess } from '../../src/server/access/authentication/node-access.ts';
 import { NodeAdmin } from '../../src/server/admin/node-admin.ts';
-import type { NodeAdminDeps } from '../../src/server/admin/node-admin-deps.ts';
+import type { AdminRuntime, NodeAdminDeps } from '../../src/server/admin/node-admin-deps.ts';
 import { systemHost } from '../../src/server/node/system-host.ts';
+import { LeaderView } from '../../src/server/runtime/contract/leader-view.ts';
 import { RecentEvents } from '../../src/server/runtime/events/recent-events.ts';
+import { NodeMetrics } from '../../src/server/runtime/metrics/node-metrics.ts';
 import { QuorateError } from '../../src/wire/errors.ts';
+import { asMemberId } from '../../src/wire/names/member-id.ts';
 import { DEFAULT_LIMITS } from '../../src/wire/node-defaults.ts';
 import { accessStateOf } from './access-rules.ts';
 import { httpBodies } from './http-bodies.ts';
@@ -24,16 +28,17 @@ export function nodeAdmin(parts: Partial<NodeAdminDeps> = {}, rules = 'auth off'
   const node: NodeAdminDeps = {
     access,
     clock,
-    runtime: () => null,
+    current: { serving: null },
     status: () => status,
     condition: () => status,
     events: new RecentEvents(SILENT, clock, { tls: null }),
     faults: undefined,
-    hasState: () => true,
     accessSaved: () => Promise.resolve(),
     waitForLongStep: () => Promise.resolve(),
-    leaderRequests: () => ({ changeMembers: () => Promise.resolve(false), callRoute: unavailable }),
-    relay: unavailable,
+    requirePeers: () => ({
+      leaderRequests: { changeMembers: () => Promise.resolve(false), callRoute: unavailable },
+      relay: { callRoute: unavailable },
+    }),
     ports: unavailable,
     init: unavailable,
     recover: unavailable,
@@ -41,6 +46,21 @@ export function nodeAdmin(parts: Partial<NodeAdminDeps> = {}, rules = 'auth off'
     ...parts,
   };
   return new NodeAdmin(node, DEFAULT_LIMITS);
+}
+
+/** Returns a runtime that has this state, and no clients, log or snapshots. */
+export function adminRuntime(machine: StateMachine, parts: Partial<AdminRuntime> = {}): AdminRuntime {
+  const clients = { usage: () => [], watches: { count: 0 } };
+  return {
+    machine,
+    meters: new NodeMetrics(),
+    raft: { status: () => ({ peers: [] }), clusterTimeMs: 0 },
+    loop: { access: machine.access, view: new LeaderView(asMemberId('n1'), 0), clients },
+    snapshots: { take: unavailable, pinLog: unavailable },
+    readLog: unavailable,
+    post: () => {},
+    ...parts,
+  };
 }
 
 /** Returns what `serveHttp` needs for the requests of one user. */

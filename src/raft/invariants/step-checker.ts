@@ -35,8 +35,6 @@ export class StepChecker {
   /** Checks a drain that `needsDrain` has called unnecessary. An empty one changes no state. */
   checkSkippedDrain(drain: () => RaftOutput): void {
     const { wakeAt: _, ...output } = drain();
-    const isEmpty = (field: unknown): boolean =>
-      field === null || (Array.isArray(field) && field.length === 0);
     invariant(Object.values(output).every(isEmpty), 'a skipped drain must be empty');
   }
 
@@ -44,4 +42,8 @@ export class StepChecker {
   afterDrain(hasMoreOutput: boolean): void {
     invariant(!hasMoreOutput, 'a drain must leave no output');
   }
+}
+
+function isEmpty(field: unknown): boolean {
+  return field === null || (Array.isArray(field) && field.length === 0);
 }

@@ -38,12 +38,14 @@ export class BackupRecords {
 
   /** The record of the last backup that a client has fetched from any node. */
   get last(): EventLogRecord | undefined {
-    return this.#node.runtime()?.machine.eventLog.backup.findLast(({ atMs }) => atMs !== NO_BACKUP_AT_MS);
+    return this.#node.current.serving?.machine.eventLog.backup.findLast(
+      ({ atMs }) => atMs !== NO_BACKUP_AT_MS,
+    );
   }
 
   /** The ids of the clusters that this one was restored from, newest first; undefined if there are none. */
   get restoredFrom(): readonly string[] | undefined {
-    const machine = this.#node.runtime()?.machine;
+    const machine = this.#node.current.serving?.machine;
     return machine && restoredFromOf(machine);
   }
 }

@@ -19,7 +19,7 @@ const MIN_DOWNLOAD_RATE: MinRate = { bytes: 4 * 1024 * 1024, everyMs: 120_000 };
 export const handleBackupReport: RouteHandler<'reportBackup'> = async (params, { admin }) => {
   const { outcome, everyMs = null, archivesLog, archivedIndex } = params;
   if (outcome === 'saved') await admin.backups.recordSaved(everyMs, archivesLog);
-  else if (outcome === 'archiving') admin.node.runtime()?.pinLog(archivedIndex);
+  else if (outcome === 'archiving') admin.node.current.serving?.snapshots.pinLog(archivedIndex);
   else if (outcome === 'usable') admin.backups.jobs.recordFailure(null, admin.status().uptimeMs);
   else if (isErrorCode(outcome)) admin.backups.jobs.recordFailure(outcome, admin.status().uptimeMs);
   else throw invalidArgumentError('"outcome" must be saved, archiving, usable or an error code');
@@ -93,7 +93,7 @@ async function takeSnapshot(
   }
   if (timeoutMs === 'local') admin.requireServingRuntime();
   else await admin.catchUp(timeoutMs);
-  if (!admin.node.hasState()) {
+  if ((admin.node.current.serving?.loop.access ?? null) === null) {
     throw new QuorateError(
       'UNAVAILABLE',
       `${id} is replaying its log or fetching its data; use another node`,
@@ -102,7 +102,8 @@ async function takeSnapshot(
   if (admin.status().isImporting) throw errorFromFailure({ code: 'IMPORTING' });
   // The node may have been behind when it first checked the permission.
   admin.require(caller, { permission: 'snapshot' }, 'snapshot');
-  return await admin.requireRuntime().takeSnapshot(caller.principal);
+  const { snapshots, machine } = admin.requireRuntime();
+  return await snapshots.take(machine.appliedIndex, caller.principal);
 }
 
 export interface MinRate {

@@ -35,7 +35,7 @@ export async function callRoute(
   if (isRelayable(route) && typeof node === 'string' && node !== admin.status().id) {
     admin.require(caller, { permission: 'observe' }, name);
     const call = { type: 'route', name, query: formatQuery(others) } as const;
-    const json = await admin.node.relay().callRoute(node, call, caller);
+    const json = await admin.node.requirePeers().relay.callRoute(node, call, caller);
     await admin.node.waitForLongStep(caller.principal);
     return JSON.parse(json);
   }
@@ -43,7 +43,7 @@ export async function callRoute(
     if (route.to !== 'leader' || admin.status().role === 'leader') return await handle(name, params, request);
     const call = { type: 'route', name, query: query.toString() } as const;
     const timeoutMs = Number(params['timeoutMs'] ?? DEFAULT_TIMEOUT_MS);
-    return JSON.parse(await admin.node.leaderRequests().callRoute(call, caller, timeoutMs));
+    return JSON.parse(await admin.node.requirePeers().leaderRequests.callRoute(call, caller, timeoutMs));
   };
   const target = route.auditTarget === undefined ? describeQuery(query) : route.auditTarget(params);
   if (target === null || !isMutation(route, params)) return await run();

@@ -11,6 +11,7 @@ import type { StateMachine } from '../../kv/state-machine.ts';
 import type { PeerStatus } from '../../raft/status.ts';
 import { type ErrorDetails, QuorateError } from '../../wire/errors.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
+import type { CurrentRuntime } from '../runtime/contract/active-runtime.ts';
 import { writeToEventLog } from '../runtime/events/event-log.ts';
 import type { FaultInjector } from '../runtime/host/faults.ts';
 
@@ -21,14 +22,16 @@ import type { FaultInjector } from '../runtime/host/faults.ts';
 export const MIN_DRILL_INTERVAL_MS = 10_000;
 const TIMEOUT_MS = 2_000;
 
+export interface DrillRuntime {
+  readonly raft: { status(): { readonly peers: readonly PeerStatus[] } };
+  readonly machine: Pick<StateMachine, 'eventLog'>;
+}
+
 export interface DrillTarget {
   /** Injects faults into this node. Undefined if drills are not allowed. */
   readonly faults: FaultInjector | undefined;
   status(): NodeStatus;
-  runtime(): {
-    readonly raft: { status(): { readonly peers: readonly PeerStatus[] } };
-    readonly machine: Pick<StateMachine, 'eventLog'>;
-  } | null;
+  readonly current: Pick<CurrentRuntime<DrillRuntime>, 'serving'>;
   readonly client: KvClient;
 }
 
@@ -61,7 +64,7 @@ export class Drills {
 
   /** When the last drill began, in milliseconds since 1970; 0 if there was no drill. */
   get lastAt(): number {
-    return this.#node.runtime()?.machine.eventLog.drill.at(-1)?.atMs ?? 0;
+    return this.#node.current.serving?.machine.eventLog.drill.at(-1)?.atMs ?? 0;
   }
 
   /** Rejects with DRILL_REJECTED if a drill is not possible now. */
@@ -106,7 +109,7 @@ export class Drills {
       });
     }
     if (faults.now() < this.#faultEndsAt) throw drillRejectedError(`a drill is in progress on ${status.id}`);
-    const followers = this.#node.runtime()?.raft.status().peers ?? [];
+    const followers = this.#node.current.serving?.raft.status().peers ?? [];
     const why = checkDrillPreconditions(status, followers, faults.now(), faults.maxSilentMs);
     if (why !== null) throw drillRejectedError(why, { hint: 'run quorate status to check the nodes' });
     return faults;
@@ -121,7 +124,7 @@ export class Drills {
       query: { type: 'get', keys: [] },
     });
     const date = faults.wallNow();
-    const times = (this.#node.runtime()?.machine.eventLog.drill ?? []).map(({ atMs }) => atMs);
+    const times = (this.#node.current.serving?.machine.eventLog.drill ?? []).map(({ atMs }) => atMs);
     // Ignore records with a future date: either they were written with a wrong clock, or this node's clock is
     // wrong.
     const agoMs = date - Math.max(...times.filter((atMs) => atMs <= date));

@@ -19,7 +19,7 @@ export const handleEventLog: RouteHandler<'eventLog'> = async ({ timeoutMs }, { 
 /** Resolves with the event log, including every record that was acknowledged before the call. */
 async function readEventLog(admin: NodeAdmin, timeoutMs: number): Promise<EventLog> {
   await admin.catchUp(timeoutMs);
-  const runtime = admin.node.runtime();
+  const runtime = admin.node.current.serving;
   if (runtime === null) throw new QuorateError('UNAVAILABLE', 'the node is stopping; use another node');
   return runtime.machine.eventLog;
 }

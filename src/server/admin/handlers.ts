@@ -11,6 +11,7 @@ import { handleBackupReport } from './backups.ts';
 import { handleDrillMeasurements, handleEventLog } from './event-log.ts';
 import type { HandledRouteName, RouteHandler } from './handler.ts';
 import { handleMemberChange, handleMemberList, handlePlacement } from './members.ts';
+import { handleRevisionAges } from './revision-ages.ts';
 
 export const HANDLERS: { readonly [Name in HandledRouteName]: RouteHandler<Name> } = {
   status: (_params, { admin }) => {
@@ -21,11 +22,8 @@ export const HANDLERS: { readonly [Name in HandledRouteName]: RouteHandler<Name>
     problems: (await admin.node.nextStart?.check(timeoutMs)) ?? [],
   }),
   events: ({ sinceMs }, { admin }) => admin.node.events.since(sinceMs),
-  clients: (_params, { admin }) => sumUsage(admin.node.runtime()?.clientUsage() ?? []),
-  ages: ({ revisions }, { admin }) => ({
-    ages: revisions.split(',').map((revision) => admin.node.runtime()?.ageOf(Number(revision)) ?? null),
-    clusterTimeMs: admin.node.runtime()?.currentClusterTimeMs ?? null,
-  }),
+  clients: (_params, { admin }) => sumUsage(admin.node.current.serving?.loop.clients.usage() ?? []),
+  ages: handleRevisionAges,
   permissions: handlePermissions,
   changeAccess: handleAccessChange,
   members: handleMemberList,

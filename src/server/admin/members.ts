@@ -34,7 +34,7 @@ export async function changeMember(
   timeoutMs: number,
 ): Promise<boolean> {
   return await admin.runAudited(caller, 'members', describeMemberChange(change), () =>
-    admin.node.leaderRequests().changeMembers(change, caller, timeoutMs),
+    admin.node.requirePeers().leaderRequests.changeMembers(change, caller, timeoutMs),
   );
 }
 
@@ -81,7 +81,7 @@ export const handlePlacement: RouteHandler<'place'> = async (params, { admin, ca
   if (placement === null || !dryRun) {
     const change = { type: 'place', placement } as const;
     return {
-      hasChanged: await admin.node.leaderRequests().changeMembers(change, caller, timeoutMs),
+      hasChanged: await admin.node.requirePeers().leaderRequests.changeMembers(change, caller, timeoutMs),
       placement,
     };
   }

@@ -2,6 +2,7 @@
 import type { Millis } from '../../base/clock.ts';
 import type { SenderIdentity } from '../../kv/contract/principal.ts';
 import type { QueueDepths } from '../../kv/queues/queue-depths.ts';
+import { knownClusterTimeOf } from '../runtime/contract/active-runtime.ts';
 import { formatMetrics } from '../runtime/metrics/exposition.ts';
 import { NodeMetrics } from '../runtime/metrics/node-metrics.ts';
 import { readProcessStats } from '../runtime/metrics/process-stats.ts';
@@ -53,18 +54,18 @@ export class MetricsPage {
 
   #build(viewer: SenderIdentity | null, depths: QueueDepths | null): string {
     const rules = this.#node.access.state;
-    const meters = this.#node.runtime()?.meters ?? new NodeMetrics();
+    const runtime = this.#node.current.serving;
     const { descriptors, peers, etcd } = this.#node.ports();
     return formatMetrics(
       collectMetrics({
         status: this.#node.status(),
-        meters,
+        meters: runtime?.meters ?? new NodeMetrics(),
         process: readProcessStats(),
         descriptors: descriptors?.stats ?? null,
         peers: peers?.traffic ?? [],
         grpc: etcd.traffic,
-        putCount: this.#node.runtime()?.putCount ?? 0,
-        watchCount: this.#node.runtime()?.watchCount ?? 0,
+        putCount: runtime?.machine.putCount ?? 0,
+        watchCount: runtime?.loop.clients.watches.count ?? 0,
         queues:
           depths === null || rules === null
             ? null
@@ -80,13 +81,13 @@ export class MetricsPage {
 
   /** Returns null while the node has no state. */
   #currentScrapeCache(): ScrapeCache | null {
-    const runtime = this.#node.runtime();
-    if (runtime === null || !this.#node.hasState()) return null;
+    const runtime = this.#node.current.serving;
+    if (runtime === null || runtime.loop.access === null) return null;
     const now = this.#node.clock.now();
     if (this.#scrapeCache === null || now >= this.#scrapeCache.expiresAt) {
       this.#scrapeCache = {
         expiresAt: now + SCRAPE_CACHE_MS,
-        depths: runtime.queueDepths(),
+        depths: runtime.machine.queueDepths(knownClusterTimeOf(runtime)),
         anonymousPage: '',
         anonymousPageCount: 0,
       };

@@ -1,74 +1,58 @@
 /** What administration needs from the node and from its runtime. */
-import type { ClientUsage } from '../../admin/activity.ts';
 import type { NodeCondition, NodeStatus } from '../../admin/status.ts';
 import type { SurvivorReport } from '../../admin/survivor-report.ts';
 import type { OpenConnection } from '../../api/connection.ts';
-import type { Millis } from '../../base/clock.ts';
 import type { AccessState } from '../../kv/access/access-state.ts';
 import type { AccessPermission } from '../../kv/access/required-permissions.ts';
-import type { Revision } from '../../kv/contract/operation-and-query-types.ts';
 import type { Principal, SenderIdentity } from '../../kv/contract/principal.ts';
-import type { QueueDepths } from '../../kv/queues/queue-depths.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
+import type { Raft } from '../../raft/raft.ts';
 import type { RequestRejection } from '../access/authorization/rejections.ts';
 import type { InitOptions, InitResult } from '../cluster/bootstrap/init-requests.ts';
 import type { LeaderRequests } from '../cluster/members/leader-requests.ts';
 import type { Relay } from '../cluster/relay.ts';
-import type { PinnedSnapshot } from '../maintenance/snapshots/on-demand.ts';
+import type { NodeLoop } from '../loop/node-loop.ts';
+import type { Snapshots } from '../maintenance/snapshots/snapshots.ts';
 import type { DescriptorStats } from '../maintenance/space/descriptor-monitor.ts';
 import type { LogPage } from '../recovery/log-page.ts';
 import type { RecoveryRequest } from '../recovery/steps.ts';
-import type { ActiveRuntime } from '../runtime/contract/active-runtime.ts';
+import type { ActiveRuntime, CurrentRuntime } from '../runtime/contract/active-runtime.ts';
 import type { RecentEvents } from '../runtime/events/recent-events.ts';
 import type { AuditSink } from '../runtime/host/audit.ts';
 import type { HostClock } from '../runtime/host/node-host.ts';
 import type { GrpcTraffic } from '../runtime/metrics/grpc-metrics.ts';
 import type { PeerTraffic } from '../runtime/metrics/peer-metrics.ts';
 import type { RestartReadinessChecker } from '../status/restart-readiness-checker.ts';
-import type { DrillTarget } from './drills.ts';
+import type { DrillRuntime, DrillTarget } from './drills.ts';
 
 export interface CommittedEntries extends Pick<LogPage, 'after' | 'entries'> {
   /** The last entry that the node could have read. */
   readonly lastIndex: LogIndex;
 }
 
-/** How long ago a revision was created, at least and at most. Outages do not count. */
-export interface RevisionAge {
-  readonly minMs: number;
-  readonly maxMs: number;
-}
-
-export interface AdminRuntime extends Pick<ActiveRuntime, 'post' | 'meters'> {
-  takeSnapshot(principal: Principal): Promise<PinnedSnapshot>;
-  pinLog(after: LogIndex): void;
+export interface AdminRuntime extends Pick<ActiveRuntime, 'post' | 'meters' | 'machine'> {
+  readonly raft: DrillRuntime['raft'] & Pick<Raft, 'clusterTimeMs'>;
+  readonly loop: Pick<NodeLoop, 'access' | 'view'> & {
+    readonly clients: Pick<NodeLoop['clients'], 'usage'> & { readonly watches: { readonly count: number } };
+  };
+  readonly snapshots: Pick<Snapshots, 'take' | 'pinLog'>;
   /**
    * Reads the applied entries after the index `after`, up to the one that reaches `maxBytes`. Rejects with
    * COMPACTED or FUTURE_REVISION if that index is not in the log.
    */
   readLog(after: LogIndex, maxBytes: number): Promise<CommittedEntries>;
-  /** Returns what each open connection of this node uses. */
-  clientUsage(): readonly ClientUsage[];
-  /** Returns null if this node does not know when the revision was created. */
-  ageOf(revision: Revision): RevisionAge | null;
-  /** Null while the node has no leader, because the rest of the cluster may have moved on. */
-  readonly currentClusterTimeMs: Millis | null;
-  queueDepths(): QueueDepths;
-  readonly putCount: number;
-  readonly watchCount: number;
 }
 
 export interface NodeAdminDeps extends Pick<DrillTarget, 'faults'> {
-  /**
-   * Returns the runtime; null until the node has joined its cluster, and while a snapshot is being installed.
-   */
-  runtime(): (AdminRuntime & ReturnType<DrillTarget['runtime']>) | null;
+  readonly current: Pick<CurrentRuntime<AdminRuntime>, 'serving'>;
   init(options: InitOptions): Promise<InitResult>;
   /** Carries out one step of `quorate recover`. */
   recover(request: RecoveryRequest): Promise<SurvivorReport>;
   /** Throws while the node has no peers. */
-  leaderRequests(): Pick<LeaderRequests, 'changeMembers' | 'callRoute'>;
-  /** Throws while the node has no peers. */
-  relay(): Pick<Relay, 'callRoute'>;
+  requirePeers(): {
+    readonly leaderRequests: Pick<LeaderRequests, 'changeMembers' | 'callRoute'>;
+    readonly relay: Pick<Relay, 'callRoute'>;
+  };
   readonly clock: Pick<HostClock, 'now' | 'schedule'>;
   /**
    * Resolves when the principal may parse or build a large body in one step. The time of that step is
@@ -87,8 +71,6 @@ export interface NodeAdminDeps extends Pick<DrillTarget, 'faults'> {
   };
   /** Resolves when the rules that the node has applied would also hold after a crash. */
   accessSaved(): Promise<void>;
-  /** Whether the runtime has replayed its log and the entry that made the node a member. */
-  hasState(): boolean;
   readonly audit?: AuditSink | undefined;
   readonly nextStart?: RestartReadinessChecker | undefined;
   /**

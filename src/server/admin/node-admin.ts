@@ -8,7 +8,6 @@ import type { AccessPermission } from '../../kv/access/required-permissions.ts';
 import type { Revision } from '../../kv/contract/operation-and-query-types.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { NodeLimits } from '../config/settings.ts';
-import type { ActiveRuntime } from '../runtime/contract/active-runtime.ts';
 import type { TransferOutcome } from '../runtime/contract/loop-types.ts';
 import type { AuditRecord } from '../runtime/host/audit.ts';
 import { rejectionForPhase } from '../status/phases.ts';
@@ -48,7 +47,7 @@ export class NodeAdmin {
     this.drills = new Drills({
       faults: node.faults,
       status: () => node.status(),
-      runtime: () => node.runtime(),
+      current: node.current,
       client: this.ownClient,
     });
     this.backups = new BackupRecords(node, this.ownClient);
@@ -149,7 +148,7 @@ export class NodeAdmin {
   }
 
   /** Returns the runtime. Throws while the node is stopping, or in a phase in which it serves no requests. */
-  requireServingRuntime(): Pick<ActiveRuntime, 'post'> {
+  requireServingRuntime(): AdminRuntime {
     if (this.#stoppedBy !== null) throw this.#stoppedBy;
     const rejection = rejectionForPhase(this.node.condition());
     if (rejection !== null) throw new QuorateError(rejection.code, rejection.message);
@@ -157,8 +156,8 @@ export class NodeAdmin {
   }
 
   /** Returns the runtime. Throws UNAVAILABLE while the node has none. */
-  requireRuntime(): Pick<AdminRuntime, 'post' | 'takeSnapshot' | 'readLog'> {
-    const runtime = this.node.runtime();
+  requireRuntime(): AdminRuntime {
+    const runtime = this.node.current.serving;
     if (runtime !== null) return runtime;
     throw new QuorateError(
       'UNAVAILABLE',

@@ -5,7 +5,7 @@ import type { JoinRequest, PeerMessage } from '../../wire/messages/peer-protocol
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import { memberId } from '../../wire/names/member-id.ts';
 import { isName } from '../config/setting-kinds.ts';
-import type { ActiveRuntime } from '../runtime/contract/active-runtime.ts';
+import type { CurrentRuntime } from '../runtime/contract/active-runtime.ts';
 import type { HostClock, NodeDirectory } from '../runtime/host/node-host.ts';
 import { CopyDetector, type NodeCopy } from './divergence/copy-detector.ts';
 import type { ForkDetector } from './divergence/fork-detector.ts';
@@ -20,7 +20,7 @@ interface JoinResponderParts {
   readonly members: ClusterMembers;
   readonly forks: ForkDetector;
   readonly links: PeerLinks;
-  readonly runtime: () => ActiveRuntime | null;
+  readonly current: CurrentRuntime;
   /** Forwards a request to all connected peers. */
   broadcast(request: JoinRequest): void;
   /** Called when the request of `member` shows a cluster or a membership that this node has missed. */
@@ -52,11 +52,11 @@ export class JoinResponder {
   /**
    * Responds to a join request. A new node's request is also forwarded to all connected peers, because only
    * the leader adds members and the new node may not know the leader's address. An existing member sends a
-   * join request to announce its new address. That request is forwarded later by `Peers`, once this node has
+   * join request to announce its new address. That request is forwarded later by `MemberSearch`, once this node has
    * connected to the new address.
    */
   #respondToNode(request: JoinRequest, { certified }: ExpectedPeerIds): PeerMessage {
-    const { directory, members, forks, links, runtime } = this.#parts;
+    const { directory, members, forks, links, current } = this.#parts;
     const { nodeId, retired } = this.#identity;
     const newest = latestGenesisOf(directory.identity);
     if (newest !== null && isRecoveredFrom(newest, request.clusterId)) {
@@ -68,7 +68,7 @@ export class JoinResponder {
     // `forks` does not call this if the request proves a fork, so such a greeting is not recorded.
     const ordinary = (): PeerMessage => {
       if (members.recordGreeting(request, certified)) this.#parts.onGreeted(request.nodeId);
-      return members.respondToJoin(request, runtime(), links);
+      return members.respondToJoin(request, current.serving, links);
     };
     const own = directory.identity.genesis?.clusterId;
     const isOwnCluster = own !== undefined && (request.clusterId ?? own) === own && isName(request.nodeId);
@@ -87,9 +87,9 @@ export class JoinResponder {
    * follower its leader, because a member without a leader asks all nodes.
    */
   #rejectCopy({ nodeId: name, incarnation, address }: JoinRequest): PeerMessage | null {
-    const { members, links, clock, runtime } = this.#parts;
+    const { members, links, clock, current } = this.#parts;
     const member = memberId(name, incarnation);
-    const view = runtime()?.loop.view;
+    const view = current.serving?.loop.view;
     const linkId = view?.isLeader === true || view?.leader === member ? view.linkIdOf(member) : null;
     const dialed = links.dialedAddress(name);
     const isOwn =

@@ -12,6 +12,7 @@ import {
   type AdminResult,
   MAX_RELAYED_BYTES,
   type PeerMessage,
+  type PeerMessageOf,
   type RouteCall,
 } from '../../wire/messages/peer-protocol.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
@@ -28,7 +29,7 @@ export interface RelayDeps {
   readonly clock: Pick<HostClock, 'schedule'>;
   /** Checks the route and the sender's right, and resolves with the JSON of this node's response. */
   readonly report: (call: RouteCall, sender: SenderIdentity) => Promise<string>;
-  linkedPeers(): readonly MemberId[];
+  readonly linked: ReadonlyMap<MemberId, unknown>;
   send(peer: MemberId, message: PeerMessage): void;
   newRequestId(): string;
 }
@@ -59,7 +60,7 @@ export class Relay {
     call: RouteCall,
     { principal, credential = '' }: SenderIdentity,
   ): Promise<string> {
-    const peer = this.#node.linkedPeers().find((id) => nodeNameOf(id) === name);
+    const peer = this.#node.linked.keys().find((id) => nodeNameOf(id) === name);
     if (peer === undefined) throw noReportError(name, 'no node with that name is connected');
     const open = [...this.#open.values()].filter((each) => each.peer === peer);
     // One principal gets no more than are still free.
@@ -88,19 +89,20 @@ export class Relay {
     throw new QuorateError('INTERNAL', `unexpected response to ${call.name}: ${response.type}`);
   }
 
-  /** Handles the messages of relayed requests, and ignores all others. */
-  receive(peer: MemberId, message: PeerMessage): void {
-    if (message.type === 'adminRequest') {
-      const { request, task, principal, credential } = message;
-      if (task.type !== 'report') return;
-      const respond = (result: AdminResult): void =>
-        this.#node.send(peer, { type: 'adminResponse', request, result });
-      this.#report(task.call, { principal, credential }).then(respond, (error: unknown) =>
-        respond(errorToFailure(error)),
-      );
-    } else if (message.type === 'adminResponse' && this.#open.get(message.request)?.peer === peer) {
-      this.#end(message.request, message.result);
-    }
+  onRequest(
+    peer: MemberId,
+    { request, principal, credential }: PeerMessageOf<'adminRequest'>,
+    call: RouteCall,
+  ): void {
+    const respond = (result: AdminResult): void =>
+      this.#node.send(peer, { type: 'adminResponse', request, result });
+    this.#report(call, { principal, credential }).then(respond, (error: unknown) =>
+      respond(errorToFailure(error)),
+    );
+  }
+
+  onResponse(peer: MemberId, { request, result }: PeerMessageOf<'adminResponse'>): void {
+    if (this.#open.get(request)?.peer === peer) this.#end(request, result);
   }
 
   linkDown(peer: MemberId): void {

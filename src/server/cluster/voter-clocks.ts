@@ -9,7 +9,7 @@ import { isPlausibleTimeOfDay } from '../../kv/index.ts';
 import type { Membership } from '../../raft/contract/membership.ts';
 import type { MemberId } from '../../raft/contract/types.ts';
 import { highestQuorumValue } from '../../raft/members/quorum.ts';
-import type { PeerMessage } from '../../wire/messages/peer-protocol.ts';
+import type { PeerMessage, PeerMessageOf } from '../../wire/messages/peer-protocol.ts';
 
 interface VoterClocksParts {
   readonly self: MemberId;
@@ -71,12 +71,15 @@ export class VoterClocks {
     return this.#parts.wallNow() - this.#parts.clock.now();
   }
 
-  receive(peer: MemberId, message: PeerMessage): void {
+  receive(peer: MemberId, message: PeerMessageOf<'clockRequest' | 'clockResponse'>): void {
     const { clock, wallNow, send } = this.#parts;
     if (message.type === 'clockRequest') {
-      send(peer, { type: 'clockResponse', sentAt: message.sentAt, timeOfDayMs: Math.max(0, wallNow()) });
+      return send(peer, {
+        type: 'clockResponse',
+        sentAt: message.sentAt,
+        timeOfDayMs: Math.max(0, wallNow()),
+      });
     }
-    if (message.type !== 'clockResponse') return;
     const request = this.#requests.get(peer);
     if (request?.sentAt !== message.sentAt) return;
     this.#readings.set(peer, {

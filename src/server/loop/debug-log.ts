@@ -1,34 +1,17 @@
 /**
- * Texts for `--log-level debug` and `trace`: single messages and memberships. Keys and values are left out.
+ * Texts for `--log-level debug` and `trace`: clients' messages and memberships. Keys and values are left out.
  */
 import type { ApiResponse } from '../../api/connection.ts';
 import type { DecisionLogger, EffectiveMembership } from '../../raft/contract/io.ts';
 import type { MemberId } from '../../raft/contract/types.ts';
-import { describeMessageBody } from '../../raft/describe.ts';
-import type { PeerMessage } from '../../wire/messages/peer-protocol.ts';
 import { incarnationOf, nodeNameOf } from '../../wire/names/member-id.ts';
 import type { ConnectionId, LoopEvent } from '../runtime/contract/loop-types.ts';
 
-export function traceReceived(trace: DecisionLogger, event: LoopEvent): void {
-  if (event.type === 'peerMessages') {
-    for (const message of event.messages) tracePeerMessage(trace, 'received', event.peer, message);
+export function traceRequests(trace: DecisionLogger, event: LoopEvent): void {
+  if (event.type !== 'clientMessages') return;
+  for (const { type } of event.messages) {
+    trace({ about: 'message' }, `received from client ${event.connection}: ${type}`);
   }
-  if (event.type === 'clientMessages') {
-    for (const { type } of event.messages) {
-      trace({ about: 'message' }, `received from client ${event.connection}: ${type}`);
-    }
-  }
-}
-
-export function tracePeerMessage(
-  trace: DecisionLogger,
-  direction: 'sent' | 'received',
-  peer: MemberId,
-  message: PeerMessage,
-): void {
-  if (message.type !== 'raft') return trace({ about: 'message', peer }, `${direction}: ${message.type}`);
-  const { term } = message.message;
-  trace({ about: 'message', peer, term }, `${direction}: ${describeMessageBody(message.message)}`);
 }
 
 export function traceResponse(trace: DecisionLogger, connection: ConnectionId, { type }: ApiResponse): void {

@@ -13,6 +13,11 @@ import { PauseDetector } from './pause-detector.ts';
 
 /** The longest delay of the wake-up timer. It needs a limit, because setTimeout accepts only 31 bits. */
 const MAX_SLEEP_MS = 60_000;
+/**
+ * The least time between two samples. They need no timer, which would wake an idle node, because heartbeats
+ * and election timeouts cause turns.
+ */
+const SAMPLE_INTERVAL_MS = 100;
 
 export interface DriverEffects {
   readonly stages: StageTimer;
@@ -20,6 +25,8 @@ export interface DriverEffects {
   timerFired(lateMs: Millis, now: Millis): void;
   /** Sends the queued messages. Called at the end of every event-loop turn. */
   flush(): void;
+  /** Called after a turn, for the checks and measurements that depend on time instead of an event. */
+  sample(now: Millis): void;
   /** Called when the loop has thrown an error. The loop does not run again. */
   fatal(error: unknown): void;
 }
@@ -37,6 +44,7 @@ export class EventDriver {
   #timerAt: Millis = Number.POSITIVE_INFINITY;
   #cancelTimer: Cancel = () => {};
   #cancelTurn: Cancel | null = null;
+  #sampleAt: Millis = Number.NEGATIVE_INFINITY;
   #halted = false;
 
   constructor(loop: NodeLoop, clock: HostClock, effects: DriverEffects) {
@@ -102,6 +110,10 @@ export class EventDriver {
       this.#pauses.expectTurnAt(this.#wakeAt);
       this.#effects.flush();
       const now = this.#clock.now();
+      if (now >= this.#sampleAt && !this.#halted) {
+        this.#sampleAt = now + SAMPLE_INTERVAL_MS;
+        this.#effects.sample(now);
+      }
       if (this.#wakeAt <= now) this.#scheduleTurn();
       else if (this.#wakeAt < this.#timerAt) this.#setTimer(now);
     } catch (error) {

@@ -102,6 +102,6 @@ export class GracefulShutdown {
       return;
     }
     this.#phase = 'stopped';
-    this.#parts.deps.stopped();
+    this.#parts.deps.report({ type: 'stopped' });
   }
 }

@@ -6,7 +6,8 @@
  *
  * One call of `turn` (an event-loop turn) handles all events since the last call, so proposals, messages and
  * syncs are batched. The loop uses no promise, timer, clock or socket. It requests slow work, such as a disk
- * write, through `LoopDeps`, and the result arrives as an event.
+ * write, through `LoopDeps`, and the result arrives as an event. It reports new access rules, leadership and
+ * readiness at the end of the turn (change-reporter.ts).
  *
  * Every turn advances cluster time and passes waiting writes and reads to the Raft core. All other components
  * run only for the events that concern them. They set a timer (scheduling/timer-queue.ts) or queue a task
@@ -33,6 +34,7 @@ import type { LoopDeps, LoopEvent, NodeLoopOptions } from '../runtime/contract/l
 import type { LoopObserver } from '../runtime/host/node-host.ts';
 import type { NodeMetrics } from '../runtime/metrics/node-metrics.ts';
 import { IMMEDIATELY, type Timer, TimerQueue } from '../scheduling/timer-queue.ts';
+import { ChangeReporter } from './change-reporter.ts';
 import { ClientConnections } from './clients/connections.ts';
 import { MemberDirectory } from './clients/member-directory.ts';
 import { NoLeaderTimeout } from './clients/no-leader-timeout.ts';
@@ -100,6 +102,7 @@ export class NodeLoop {
   readonly #tap: LoopObserver | undefined;
   readonly #applier: Applier;
   readonly #peerHandlers: PeerMessageHandlers;
+  #changes: ChangeReporter;
   /** Null until the node is told to stop. */
   #shutdown: GracefulShutdown | null = null;
   /** True if entries were applied that the watches and the compactor have not been told of. */
@@ -256,6 +259,12 @@ export class NodeLoop {
       machine.access,
     );
     this.#committedAtStart = raft.commitIndex;
+    this.#changes = new ChangeReporter(this, raft, deps);
+  }
+
+  /** Makes the next turn report like the first, for a node that has ignored the reports meanwhile. */
+  reportAgain(): void {
+    this.#changes = new ChangeReporter(this, this.#raft, this.#deps);
   }
 
   /**
@@ -440,6 +449,7 @@ export class NodeLoop {
       this.#hasApplied = false;
       longReads.runWithinBudget(now, this.#applier);
     }
+    this.#changes.report(now);
     this.#shutdown?.finishIfDrained(now);
     this.#tap?.turned();
     const isBusy = this.#applier.isBehind || scheduler.hasWork || longReads.blocksApply;
@@ -486,7 +496,10 @@ export class NodeLoop {
       this.#deps.persist(output.persist);
     }
     for (const fetch of output.fetches) this.#deps.fetch(fetch);
-    if (output.snapshotFrom !== null) this.#deps.needsSnapshot(output.snapshotFrom);
+    if (output.snapshotFrom !== null) {
+      this.#deps.needsSnapshot(output.snapshotFrom);
+      this.#changes.mark('readiness');
+    }
     for (const peer of output.regressedPeers) this.#deps.peers.send(peer, { type: 'logRegression' });
     if (output.leadership !== null) this.#leadershipChanged(output.leadership, now);
     for (const settled of output.results) this.#onRaftResult(settled, now);
@@ -496,6 +509,7 @@ export class NodeLoop {
   #membersChanged(members: EffectiveMembership, now: Millis): void {
     this.#deps.explain?.({ about: 'members' }, describeMembers(members));
     this.#deps.peers.membersChanged(members);
+    this.#changes.mark('readiness');
     this.#stability.onMembersChanged(members.membership, now);
     this.#placement.onMembersChanged(now);
     this.#reads.bounded.measureAge({ isOn: mayHaveReplicas(members.membership) });
@@ -510,6 +524,7 @@ export class NodeLoop {
     this.clients.publishTopology();
   }
 
+  /** All that the loop does on a change of leader. `RunningNode.#onLoopChange` has the rest of the node. */
   #leadershipChanged(leadership: LeadershipStatus, now: Millis): void {
     const led = this.#view.isLeader;
     const { term, leader } = this.#view;
@@ -535,6 +550,7 @@ export class NodeLoop {
     // Tell clients of a new leader or the loss of the old one, but not of each further round of an election.
     if (this.#view.leader !== null) this.clients.publishTopology();
     else if (leader !== null) this.clients.publishLeaderLoss(now);
+    this.#changes.mark('leadership');
   }
 
   #onRaftResult(settled: RaftResult, now: Millis): void {
@@ -574,6 +590,7 @@ export class NodeLoop {
     else this.#applier.apply(entries, resumed);
     this.#meters.stages.enter(before);
     this.#hasApplied = true;
+    this.#changes.mark('access');
     const { appliedIndex, clusterTimeMs } = this.#machine;
     this.#clock.applied(appliedIndex, clusterTimeMs);
     this.#raft.step({ type: 'applied', through: appliedIndex }, now);

@@ -1,15 +1,15 @@
+/** Passes the loop's share of a peer's messages to its parts. cluster/peer-router.ts has all message types. */
 import type { Millis } from '../../base/clock.ts';
 import type { AccessState } from '../../kv/access/access-state.ts';
 import type { MemberId } from '../../raft/contract/types.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { EncodedRequest } from '../../wire/log/envelope.ts';
-import type { ForwardResult, PeerMessage } from '../../wire/messages/peer-protocol.ts';
+import type { ForwardResult } from '../../wire/messages/peer-protocol.ts';
 import { checkWriteRequest } from '../access/authorization/request-checks.ts';
 import type { NodeLimits } from '../config/settings.ts';
 import type { PressureTracker } from '../maintenance/space/pressure-tracker.ts';
-import type { LoopDeps } from '../runtime/contract/loop-types.ts';
+import type { LoopDeps, LoopMessage } from '../runtime/contract/loop-types.ts';
 import type { ReadPath } from './reads/read-path.ts';
-import { notLeaderResult } from './writes/write-batches.ts';
 import type { WritePath } from './writes/write-path.ts';
 
 /** The parts of the loop that handle messages of other nodes. */
@@ -26,7 +26,7 @@ export interface PeerMessageHandlers {
 
 export function receivePeerMessages(
   peer: MemberId,
-  messages: readonly PeerMessage[],
+  messages: readonly LoopMessage[],
   handlers: PeerMessageHandlers,
   now: Millis,
 ): void {
@@ -63,51 +63,7 @@ export function receivePeerMessages(
       case 'arriving':
         raft.step({ type: 'arriving', peer }, now);
         break;
-      case 'hello':
-      case 'reject':
-      case 'initPoll':
-      case 'initResponse':
-      case 'initAgreed':
-      case 'genesis':
-      case 'ping':
-      case 'piece':
-      case 'snapshotRequest':
-      case 'joinRequest':
-      case 'adminRequest':
-      case 'adminResponse':
-      case 'durableWrites':
-      case 'admitted':
-      case 'recoveredCluster':
-      case 'peerStatus':
-      case 'rememberedWrites':
-      case 'stateDigest':
-      case 'clockRequest':
-      case 'clockResponse':
-      case 'logRegression':
-      case 'outline':
-      case 'forked':
-      case 'snapshot':
-      case 'partRequest':
-      case 'part':
-        // The event loop ignores these messages. Other components handle them: peer connections, cluster
-        // bootstrapping, membership, snapshots and state comparison.
-        break;
     }
-  }
-}
-
-/**
- * Rejects forwarded writes that arrive while this node's Raft core is not running. The sender limits how many
- * bytes of forwarded writes may be pending, so writes that never get a response would eventually block it.
- */
-export function rejectForwardedWrites(
-  messages: readonly PeerMessage[],
-  send: (message: PeerMessage) => void,
-): void {
-  for (const message of messages) {
-    if (message.type !== 'forward') continue;
-    const results = message.requests.map(() => notLeaderResult());
-    send({ type: 'forwarded', batch: message.batch, results });
   }
 }
 

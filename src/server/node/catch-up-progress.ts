@@ -17,7 +17,6 @@ export class CatchUpProgress {
     this.#log = log;
   }
 
-  /** Called after each turn. It needs no timer, because each append causes a turn on a follower. */
   logIfBehind(now: Millis): void {
     if (now < this.#nextCheckAt) return;
     this.#nextCheckAt = now + PROGRESS_INTERVAL_MS;

@@ -2,7 +2,6 @@
  * Connects the protocols of the client port (WebSocket, HTTP and etcd's) and their authentication to a node.
  */
 import type { OpenConnection } from '../../api/connection.ts';
-import type { LeaderState } from '../../etcd/index.ts';
 import { AuthFailureLog } from '../access/authentication/auth-failures.ts';
 import { Authenticator } from '../access/authentication/authenticator.ts';
 import type { NodeAccess } from '../access/authentication/node-access.ts';
@@ -18,10 +17,9 @@ import { serveWebSocket } from '../protocols/websocket/websocket-adapter.ts';
 import type { NodeHandlers } from '../runtime/host/listening.ts';
 import type { Logger } from '../runtime/host/logger.ts';
 import type { NodeHost } from '../runtime/host/node-host.ts';
-import { ignoreApplyBacklog } from '../status/readiness.ts';
+import { readyStateOf } from '../status/readiness.ts';
 import type { ClientServices } from './client-services.ts';
-import { isRuntimeReady } from './describe-node.ts';
-import type { NodeRuntime } from './node-runtime.ts';
+import type { RuntimeSlot } from './node-runtime.ts';
 
 /** How long the node waits for its own change of the access rules, or renewal of login tokens. */
 const OWN_CHANGE_TIMEOUT_MS = 5_000;
@@ -34,8 +32,7 @@ interface ClientProtocolParts {
   readonly clients: ClientServices;
   readonly admin: NodeAdmin;
   readonly connect: OpenConnection;
-  /** Returns null while the node does not serve. */
-  readonly runtime: () => NodeRuntime | null;
+  readonly current: RuntimeSlot;
   /** Returns undefined while the node does not know its members. */
   readonly members: () => Pick<ClusterMembers, 'hasHeardOf' | 'numbering' | 'level'> | undefined;
 }
@@ -47,7 +44,7 @@ export interface ClientProtocols {
 }
 
 export function createClientProtocols(parts: ClientProtocolParts): ClientProtocols {
-  const { settings, host, access, clients, admin, connect } = parts;
+  const { settings, host, access, clients, admin, connect, current } = parts;
   const authenticator = new Authenticator({
     ...host,
     access,
@@ -56,8 +53,8 @@ export function createClientProtocols(parts: ClientProtocolParts): ClientProtoco
     failures: new AuthFailureLog(parts.log, host.audit),
     logins: {
       ttlMs: settings.loginTtlMs,
-      expiryOf: (id) => parts.runtime()?.machine.loginExpiry(id) ?? null,
-      isReady: () => isRuntimeReady(parts.runtime()),
+      expiryOf: (id) => current.serving?.machine.loginExpiry(id) ?? null,
+      isReady: () => readyStateOf(current.serving) === 'ready',
       write: (operation) => admin.ownClient.write({ operation, timeoutMs: OWN_CHANGE_TIMEOUT_MS }),
     },
     catchUp: (timeoutMs) => admin.catchUp(timeoutMs),
@@ -68,10 +65,7 @@ export function createClientProtocols(parts: ClientProtocolParts): ClientProtoco
     name: settings.id,
     numbering: () => parts.members()?.numbering,
     connect,
-    runtime: parts.runtime,
-    leaderState: () => leaderStateOf(parts.runtime(), host.clock.now()),
-    isReady: () => isRuntimeReady(parts.runtime()),
-    isServing: () => isRuntimeReady(parts.runtime(), ignoreApplyBacklog),
+    current,
     watchProgressMs: settings.watchProgressMs,
     admin,
     authenticator,
@@ -98,10 +92,4 @@ export function createClientProtocols(parts: ClientProtocolParts): ClientProtoco
     httpClient: (caller, response) => admin.clientFor(caller, response),
   };
   return { authenticator, etcd, handlers };
-}
-
-function leaderStateOf(runtime: NodeRuntime | null, now: number): LeaderState {
-  if (runtime === null) return 'no state';
-  if (runtime.loop.view.leader !== null) return 'known';
-  return runtime.loop.leaderless.hasExpired(now) ? 'lost' : 'awaited';
 }

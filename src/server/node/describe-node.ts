@@ -1,4 +1,4 @@
-/** Builds the status of a node (`/v1/status`), and decides whether the node is ready. */
+/** Builds the status of a node (`/v1/status`). */
 import { createHash } from 'node:crypto';
 
 import type { MemberStatus, NodeStatus, TablesStatus } from '../../admin/status.ts';
@@ -18,6 +18,7 @@ import { stallTimeoutMs } from '../config/runtime-tuning.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import { NEVER_SCRUBBED } from '../maintenance/integrity/scrubber.ts';
 import type { HeapStatus } from '../maintenance/space/heap-monitor.ts';
+import { knownClusterTimeOf } from '../runtime/contract/active-runtime.ts';
 import type { BackupJobs } from '../runtime/events/backup-jobs.ts';
 import { hasLogArchive, parseBackupSchedule } from '../runtime/events/backup-schedule.ts';
 import type { RecentEvents } from '../runtime/events/recent-events.ts';
@@ -25,34 +26,19 @@ import { storedIncidents } from '../runtime/events/stored-incidents.ts';
 import type { NodeHost } from '../runtime/host/node-host.ts';
 import { PACKAGE_VERSION } from '../runtime/host/package-files.ts';
 import { NodeMetrics } from '../runtime/metrics/node-metrics.ts';
-import { isCommittedVoter, isReplicaEligible, notReadyReason, type Readiness } from '../status/readiness.ts';
+import { replicationProgressOf } from '../status/readiness.ts';
 import type { NodeRuntime } from './node-runtime.ts';
-import type { RuntimeLifecycle } from './runtime-loader.ts';
 
-/**
- * The objects from which the node's status is built. The field `lifecycle` manages the node's Raft core and
- * state machine, and is null until the node has joined its cluster.
- */
+/** The objects from which the node's status is built. */
 export interface StatusSources {
   readonly settings: NodeSettings;
   readonly phase: NodeStatus['phase'];
   readonly waitingFor: string;
   readonly identity: IdentityRecord | null;
-  readonly lifecycle: Pick<RuntimeLifecycle, 'runtime' | 'comparison'> | null;
+  /** Null while the node does not serve. */
+  readonly runtime: NodeRuntime | null;
   /** null until the data directory is open. */
-  readonly peers: Pick<
-    Peers,
-    | 'linked'
-    | 'lastClients'
-    | 'peerPoller'
-    | 'clientAddressOf'
-    | 'forks'
-    | 'members'
-    | 'bootstrapping'
-    | 'settingMismatches'
-    | 'rejectedPeers'
-    | 'copies'
-  > | null;
+  readonly peers: Peers | null;
   readonly recentEvents: Pick<RecentEvents, 'links' | 'leaders' | 'incidents'>;
   readonly restarts: NodeRun['restarts'];
   readonly startProblems: NodeStatus['startProblems'];
@@ -88,12 +74,11 @@ const EMPTY_METERS = new NodeMetrics();
 const NO_VALUES: ValueStorageStats = { memoryBytes: 0, coldBytes: 0, memoryReads: 0, coldReads: 0 };
 
 export function describeNode(sources: StatusSources): NodeStatus {
-  const { settings, identity, started } = sources;
-  const runtime = sources.lifecycle?.runtime ?? null;
+  const { settings, identity, started, runtime } = sources;
   const { syncs, wakes } = runtime?.meters ?? EMPTY_METERS;
   const now = started.machine.clock.now();
   const wall = wallClock(started, now);
-  const copies = sources.peers?.copies ?? [];
+  const copies = sources.peers?.joinResponder.copies ?? [];
   const { members, invited, registrations, placement } =
     sources.peers?.members.list(runtime?.raft ?? null) ?? configuredMembers(settings);
   return {
@@ -112,7 +97,8 @@ export function describeNode(sources: StatusSources): NodeStatus {
     incarnation: identity?.incarnation ?? '',
     ...consensusStatus(runtime, now),
     integrity: {
-      ...(sources.lifecycle?.comparison ?? { agreedIndex: 0, undecided: null }),
+      agreedIndex: sources.peers?.states.agreedIndex ?? 0,
+      undecided: sources.peers?.states.undecided ?? null,
       ...(runtime?.scrubber.status ?? NEVER_SCRUBBED),
     },
     retainedDirectories: sources.retainedDirectories,
@@ -173,13 +159,13 @@ function backupStatus(
 }
 
 function recentPast(
-  { lifecycle, recentEvents, restarts, started }: StatusSources,
+  { runtime, recentEvents, restarts, started }: StatusSources,
   now: Millis,
 ): Pick<NodeStatus, 'incidents' | 'drillMsAgo'> {
   const incidents = recentEvents.incidents.summarize(now);
   const nowMs = started.machine.wallNow?.();
   if (nowMs === undefined) return { incidents, drillMsAgo: null };
-  const { failover = [], drill = [] } = lifecycle?.runtime?.machine.eventLog ?? {};
+  const { failover = [], drill = [] } = runtime?.machine.eventLog ?? {};
   const lastDrill = drill.at(-1);
   return {
     incidents: [...incidents, ...storedIncidents(failover, restarts, nowMs)],
@@ -204,11 +190,11 @@ function maskDigest(digest: string): string {
   return createHash('sha256').update(digest).digest('hex').slice(0, 32);
 }
 
-function tablesStatus({ machine, raft }: NodeRuntime): TablesStatus {
-  const { lastFencedWrite, ...uses } = machine.tableOccupancies;
+function tablesStatus(runtime: NodeRuntime): TablesStatus {
+  const { lastFencedWrite, ...uses } = runtime.machine.tableOccupancies;
   if (lastFencedWrite === null) return { ...uses, lastFencedWrite };
   const { prefix, principal, atMs } = lastFencedWrite;
-  const clusterTimeMs = Math.max(machine.clusterTimeMs, raft.clusterTimeMs);
+  const clusterTimeMs = knownClusterTimeOf(runtime);
   return {
     ...uses,
     lastFencedWrite: { prefix: Buffer.from(prefix).toString(), principal, msAgo: clusterTimeMs - atMs },
@@ -272,7 +258,7 @@ function consensusStatus(runtime: NodeRuntime | null, now: Millis): ConsensusSta
     durableIndex: raft?.durableIndex ?? 0,
     appliedIndex: machine?.appliedIndex ?? 0,
     snapshotIndex: runtime?.snapshotIndex ?? 0,
-    snapshotFailure: runtime?.snapshotFailure ?? null,
+    snapshotFailure: runtime?.snapshots.failure ?? null,
     membersIndex: runtime?.raft.membershipAt(raft?.commitIndex ?? 0).index ?? 0,
     latestVoters: raft?.membership.voters.map(nodeNameOf) ?? null,
     revision: machine?.revision ?? 0,
@@ -280,36 +266,6 @@ function consensusStatus(runtime: NodeRuntime | null, now: Millis): ConsensusSta
     keyCount: machine?.keyCount ?? 0,
     isImporting: machine?.lastImport?.phase === 'running',
     digest: machine?.isUnfinished === false ? maskDigest(machine.digest()) : '',
-  };
-}
-
-type ReplicationProgress = Pick<
-  Readiness,
-  'leader' | 'isCatchingUp' | 'hasVote' | 'isReplica' | 'commitIndex' | 'appliedIndex'
->;
-
-function replicationProgressOf(
-  runtime: Pick<NodeRuntime, 'isCatchingUp' | 'raft'> | null,
-): ReplicationProgress {
-  if (runtime === null) {
-    return {
-      leader: null,
-      isCatchingUp: false,
-      hasVote: false,
-      isReplica: false,
-      commitIndex: 0,
-      appliedIndex: 0,
-    };
-  }
-  const { leader, leaderCommit, commitIndex, lastApplied } = runtime.raft.status();
-  const hasVote = isCommittedVoter(runtime.raft);
-  return {
-    leader: leader === null ? null : nodeNameOf(leader),
-    isCatchingUp: runtime.isCatchingUp || (leader !== null && leaderCommit === null),
-    hasVote,
-    isReplica: !hasVote && isReplicaEligible(runtime.raft),
-    commitIndex: leaderCommit ?? commitIndex,
-    appliedIndex: lastApplied,
   };
 }
 
@@ -323,13 +279,13 @@ function msSinceLeaderContact(raft: RaftStatus, now: Millis): Millis {
 
 function memberStatus(
   { id, member, peer, zone, role }: MemberInfo,
-  { settings, peers, lifecycle }: StatusSources,
+  { settings, peers, runtime }: StatusSources,
   now: Millis,
 ): MemberStatus {
-  const progress = lifecycle?.runtime?.raft.status().peers.find((each) => each.id === member);
+  const progress = runtime?.raft.status().peers.find((each) => each.id === member);
   const self = id === settings.id;
-  const client = peers?.clientAddressOf(id) ?? null;
-  const lastClient = peers?.lastClients.get(id);
+  const client = peers?.table.clientAddressOf(id) ?? null;
+  const lastClient = peers?.table.lastClients.get(id);
   return {
     id,
     role,
@@ -340,24 +296,6 @@ function memberStatus(
     linked: self || (member === null ? client !== null : peers?.linked.has(member) === true),
     isStalled: client !== null && now - (progress?.progressAt ?? now) >= stallTimeoutMs(settings),
   };
-}
-
-/**
- * Whether a node with this runtime is ready. It is called after every turn, so it does not build the whole
- * status. `adjust` can exempt the node from a check.
- */
-export function isRuntimeReady(
-  runtime: Pick<NodeRuntime, 'isCatchingUp' | 'raft'> | null,
-  adjust = (status: Readiness): Readiness => status,
-): boolean {
-  const rest = {
-    phase: 'serving',
-    waitingFor: '',
-    leaderContactMsAgo: 0,
-    stalenessMs: null,
-    digest: '',
-  } as const;
-  return notReadyReason(adjust({ ...rest, ...replicationProgressOf(runtime) }), null) === null;
 }
 
 /** Returns the part of access that is local to a node with TLS, so that `quorate doctor` can compare it. */

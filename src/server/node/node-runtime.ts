@@ -1,46 +1,39 @@
 /**
- * The consensus part of a running node, created once it has joined a cluster. It connects log, Raft core,
- * state machine and loop, and turns results of disk operations into events.
+ * The consensus part of a running node: Raft core, state machine and loop, with the work on the log and the
+ * snapshots around them. It cannot replace its own state, so the node replaces the whole runtime when a
+ * snapshot arrives from a peer. Events enter through `post`, and leave through `RuntimeDeps.report`.
  */
 
-import type { ClientUsage } from '../../admin/activity.ts';
 import { invariant } from '../../base/assert.ts';
 import type { Millis } from '../../base/clock.ts';
-import { formatDuration } from '../../base/format.ts';
-import type { Principal } from '../../kv/contract/principal.ts';
-import type { QueueDepths } from '../../kv/queues/queue-depths.ts';
+import { formatDuration, formatList } from '../../base/format.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
-import type { DecisionLogger, LogFetch, LogWrite } from '../../raft/contract/io.ts';
+import type { DecisionLogger } from '../../raft/contract/io.ts';
 import type { LogIndex, MemberId } from '../../raft/contract/types.ts';
 import { Raft } from '../../raft/raft.ts';
-import type { LogStore, SnapshotStore } from '../../storage/index.ts';
 import { QuorateError, wrapError } from '../../wire/errors.ts';
-import type { Genesis } from '../../wire/messages/peer-protocol.ts';
-import { leaderRankOf } from '../../wire/names/zones.ts';
-import type { CommittedEntries, RevisionAge } from '../admin/node-admin-deps.ts';
-import { runtimeTuning, stallTimeoutMs } from '../config/runtime-tuning.ts';
-import type { NodeSettings } from '../config/settings.ts';
-import { traceReceived } from '../loop/debug-log.ts';
+import { nodeNameOf } from '../../wire/names/member-id.ts';
+import type { CommittedEntries } from '../admin/node-admin-deps.ts';
+import { stallTimeoutMs } from '../config/runtime-tuning.ts';
+import { traceRequests } from '../loop/debug-log.ts';
 import { EventDriver } from '../loop/event-driver.ts';
 import { NodeLoop } from '../loop/node-loop.ts';
 import { SCRUB_SCHEDULE, Scrubber } from '../maintenance/integrity/scrubber.ts';
-import { BackgroundRateLimiter } from '../maintenance/snapshots/background-rate-limiter.ts';
-import type { AppliedLogState } from '../maintenance/snapshots/builder.ts';
-import type { PinnedSnapshot } from '../maintenance/snapshots/on-demand.ts';
-import { Snapshots } from '../maintenance/snapshots/snapshots.ts';
-import { isDiskLow, maxSnapshotBytes } from '../maintenance/space/disk-thresholds.ts';
-import type { ActiveRuntime } from '../runtime/contract/active-runtime.ts';
+import { StateRepair } from '../maintenance/integrity/state-repair.ts';
+import type { Snapshots } from '../maintenance/snapshots/snapshots.ts';
+import type { ActiveRuntime, CurrentRuntime } from '../runtime/contract/active-runtime.ts';
 import type { LoopDeps, LoopEvent } from '../runtime/contract/loop-types.ts';
 import { hasLogArchive } from '../runtime/events/backup-schedule.ts';
-import { createDecisionLogger, type Logger } from '../runtime/host/logger.ts';
-import { type HostClock, type LoopObserver, type NodeHost, randomUint32 } from '../runtime/host/node-host.ts';
+import { createDecisionLogger } from '../runtime/host/logger.ts';
 import { NodeMetrics } from '../runtime/metrics/node-metrics.ts';
 import { RecentLoad } from '../runtime/metrics/recent-load.ts';
 import { CatchUpProgress } from './catch-up-progress.ts';
 import { readCommittedEntries } from './committed-log.ts';
 import { createInternalErrorLogger, toLoopError } from './node-errors.ts';
-import { buildLoopOptions } from './runtime-options.ts';
-import type { RuntimeCallbacks, RuntimeDeps, RuntimeStores } from './runtime-types.ts';
+import { RaftStorage } from './raft-storage.ts';
+import { buildLoopOptions, buildRaftOptions } from './runtime-options.ts';
+import { createSnapshots } from './runtime-snapshots.ts';
+import type { RuntimeDeps, RuntimeStores } from './runtime-types.ts';
 
 /**
  * With more open client requests than this, the scrubber (the background check for corrupt files) slows down.
@@ -49,427 +42,278 @@ const BUSY_REQUESTS = 64;
 /** On slow disks, every entry can subtract a shorter pause. */
 const MIN_LOGGED_OUTAGE_MS = 1_000;
 
-interface NodeRuntimeParts {
-  readonly settings: NodeSettings;
-  readonly genesis: Genesis;
-  readonly stores: RuntimeStores;
-  readonly node: RuntimeDeps;
-  readonly owner: RuntimeCallbacks;
-  readonly host: NodeHost;
-  readonly logger: Logger;
-}
-
 export class NodeRuntime implements ActiveRuntime {
   readonly raft: Raft;
   readonly machine: StateMachine;
   readonly loop: NodeLoop;
   readonly meters: NodeMetrics;
   readonly load: RecentLoad;
-  readonly #driver: EventDriver;
-  readonly #clock: HostClock;
-  readonly #clusterId: string;
-  readonly #log: LogStore;
-  readonly #snapshotStore: SnapshotStore;
-  readonly #snapshots: Snapshots;
+  readonly snapshots: Snapshots;
   readonly scrubber: Scrubber;
+  readonly #stores: RuntimeStores;
   readonly #node: RuntimeDeps;
-  readonly #owner: RuntimeCallbacks;
-  readonly #tap: LoopObserver | undefined;
-  readonly #audit: LoopDeps['audit'];
-  readonly #logRequestBug: LoopDeps['logRequestBug'];
-  readonly #explain: DecisionLogger | undefined;
+  readonly #storage: RaftStorage;
+  readonly #driver: EventDriver;
+  readonly #progress: CatchUpProgress;
   readonly #trace: DecisionLogger | undefined;
-  #writing: Promise<void> = Promise.resolve();
-  /** When the unfinished write to the log began; null if there is none. */
-  #writeBegunAt: Millis | null = null;
-  readonly #stallMs: Millis;
+  /** Null unless the state is known to be wrong. */
+  #repair: StateRepair | null = null;
   #isStalled = false;
-  /** The commit index in the last write to the log. */
-  #commitHint: LogIndex;
 
-  constructor({ settings, genesis, stores, node, owner, host, logger }: NodeRuntimeParts) {
-    const now = host.clock.now();
+  constructor(stores: RuntimeStores, node: RuntimeDeps) {
+    const { settings, host, incidents } = node;
+    const { clock } = host;
     const { log, restored } = stores;
-    this.meters = new NodeMetrics(host.preciseNow, host.requests);
-    this.#clusterId = genesis.clusterId;
-    this.#log = log;
-    this.#stallMs = stallTimeoutMs(settings);
-    this.#commitHint = log.recovered.commitHint;
-    this.load = new RecentLoad(host.busyMs);
-    this.#clock = host.clock;
-    this.#snapshotStore = stores.snapshots;
+    const now = clock.now();
+    const meters = new NodeMetrics(host.preciseNow, host.requests);
+    const { post } = this;
+    const failed = (error: unknown): void => this.#onDiskFailed(error);
+    this.#stores = stores;
     this.#node = node;
-    this.#owner = owner;
-    this.#tap = host.tap;
-    this.#audit = host.audit;
-    this.#logRequestBug = createInternalErrorLogger(logger);
-    this.#explain = createDecisionLogger('debug', logger);
-    this.#trace = createDecisionLogger('trace', logger);
-    this.raft = Raft.restore(
-      {
-        id: stores.self,
-        heartbeatMs: settings.heartbeatMs,
-        minElectionTimeoutMs: settings.minElectionTimeoutMs,
-        maxElectionTimeoutMs: settings.maxElectionTimeoutMs,
-        ...runtimeTuning(settings.memoryBytes, host.runtimeTuning),
-        random: () => randomUint32(host),
-        termId: randomUint32(host),
-        explain: this.#explain,
-        leaderRankOf,
-        warn: createDecisionLogger('warn', logger),
-      },
-      log.recovered,
-      now,
-      restored.last.index,
-    );
+    this.#trace = createDecisionLogger('trace', node.log);
+    this.meters = meters;
+    this.load = new RecentLoad(host.busyMs);
+    this.raft = Raft.restore(buildRaftOptions(stores, node), log.recovered, now, restored.last.index);
     this.machine = restored.machine;
+    this.#storage = new RaftStorage({ log, clock, meters, incidents, post, failed });
+    this.#progress = new CatchUpProgress(this.raft, node.log);
     this.loop = new NodeLoop({
       raft: this.raft,
       machine: this.machine,
-      deps: this.#createDeps(settings, logger),
-      options: buildLoopOptions(settings, genesis, stores, host, this.meters),
+      deps: this.#createLoopDeps(),
+      options: buildLoopOptions(settings, stores, host, meters),
       now,
     });
-    this.#snapshots = this.#openSnapshots(settings, genesis, stores, host, logger);
+    this.snapshots = createSnapshots(this, stores, node, failed);
     // An archiver pins the log to keep its unarchived entries from being compacted. A restart loses that pin,
     // so pin the whole log to give the archiver time to renew it.
-    if (hasLogArchive(this.machine.eventLog.backup.at(-1))) this.pinLog(0);
+    if (hasLogArchive(this.machine.eventLog.backup.at(-1))) this.snapshots.pinLog(0);
     this.scrubber = new Scrubber({
-      clock: host.clock,
+      clock,
       log,
       store: stores.snapshots,
       schedule: host.scrubPace ?? SCRUB_SCHEDULE,
       isBusy: () => this.loop.openRequests - this.loop.clients.openRenewals > BUSY_REQUESTS,
-      replaceLog: () => this.#snapshots.replaceLog(),
-      warn: (message) => logger.error({ code: 'CORRUPT' }, message),
-      failed: (error) => this.#diskFailed(error),
+      replaceLog: () => this.snapshots.replaceLog(),
+      warn: (message) => node.log.error({ code: 'CORRUPT' }, message),
+      failed,
     });
-    const progress = new CatchUpProgress(this.raft, logger);
-    this.#driver = new EventDriver(this.loop, host.clock, {
-      stages: this.meters.stages,
+    this.#driver = new EventDriver(this.loop, clock, {
+      stages: meters.stages,
       timerFired: (lateMs, at) => {
-        this.meters.wakes.observe(lateMs, at);
-        node.incidents.recordSecond('pause', at, { lastedMs: lateMs });
+        meters.wakes.observe(lateMs, at);
+        incidents.recordSecond('pause', at, { lastedMs: lateMs });
         this.load.sample(at);
       },
-      flush: () => {
-        this.#flush();
-        this.#checkWriteStall();
-        if (!this.loop.isReplaying && !this.#snapshots.isCatchingUp) progress.logIfBehind(host.clock.now());
-      },
-      fatal: (error) => this.#node.failed(toLoopError(error)),
+      flush: () => this.#flush(node.peers, node.clients),
+      sample: (at) => this.#sample(at),
+      fatal: (error) => node.report({ type: 'failed', error: toLoopError(error) }),
     });
+  }
+
+  start(): void {
+    const { linked, members } = this.#node.peers;
+    const { self, distrusted } = this.#stores;
+    for (const [peer, client] of linked) this.post({ type: 'peerUp', peer, client });
+    const others = members.voters.filter((id) => id !== self);
+    if (distrusted !== null) this.#beginRepair(distrusted, others);
+    this.#node.host.tap?.restored(this.loop.applied);
+    this.#driver.start();
+    this.scrubber.start();
   }
 
   readonly post = (event: LoopEvent): void => {
-    if (this.#trace !== undefined) traceReceived(this.#trace, event);
-    if (event.type === 'peerMessages') {
-      if (event.messages.some(({ type }) => type === 'logRegression')) {
-        return this.#owner.logRegressed(event.peer);
-      }
-      this.#snapshots.receive(event.peer, event.messages);
-    }
-    if (event.type === 'peerDown') this.#snapshots.peerDown(event.peer);
+    if (this.#trace !== undefined) traceRequests(this.#trace, event);
+    if (event.type === 'persisted' && this.#isStalled) this.#endStall();
     this.#driver.post(event);
   };
 
-  clientUsage(): readonly ClientUsage[] {
-    return this.loop.clients.usage();
+  get isServing(): boolean {
+    return this.#repair === null && !this.#isStalled;
   }
 
-  ageOf(revision: number): RevisionAge | null {
-    const period = this.machine.periodOf(revision);
-    if (period === null) return null;
-    const nowMs = this.#knownClusterTimeMs;
-    return { minMs: nowMs - period.untilMs, maxMs: nowMs - period.fromMs };
+  /** While the state is known to be wrong: the reason, and what the node waits for. Otherwise null. */
+  get repairReason(): string | null {
+    return this.#repair?.waitingFor ?? null;
   }
 
-  get putCount(): number {
-    return this.machine.putCount;
+  /** While the disk does not finish a write: a sentence that says so. Otherwise null. */
+  get stallReason(): string | null {
+    if (!this.#isStalled) return null;
+    const seconds = Math.floor(this.#storage.writingMs / 1_000);
+    return `a disk write in ${this.#node.settings.dataDir} has been stalled for ${seconds} s`;
   }
 
-  get watchCount(): number {
-    return this.loop.clients.watches.count;
-  }
-
-  queueDepths(): QueueDepths {
-    return this.machine.queueDepths(this.#knownClusterTimeMs);
-  }
-
-  get currentClusterTimeMs(): number | null {
-    return this.loop.view.leader === null ? null : this.#knownClusterTimeMs;
-  }
-
-  get #knownClusterTimeMs(): number {
-    return Math.max(this.raft.clusterTimeMs, this.machine.clusterTimeMs);
+  /** True while this node needs a snapshot because the leader has compacted the entries that it lacks. */
+  get isCatchingUp(): boolean {
+    return this.snapshots.isCatchingUp;
   }
 
   /** The last entry in the newest snapshot on disk; 0 without one. */
   get snapshotIndex(): LogIndex {
-    return this.#snapshotStore.manifests[0]?.last.index ?? 0;
-  }
-
-  get snapshotFailure(): string | null {
-    return this.#snapshots.failure;
-  }
-
-  /**
-   * Takes a snapshot that contains everything that is applied now. Rejects with the errors of
-   * `Snapshots.take`.
-   */
-  takeSnapshot(principal: Principal): Promise<PinnedSnapshot> {
-    return this.#snapshots.take(this.machine.appliedIndex, principal);
-  }
-
-  pinLog(after: LogIndex): void {
-    this.#snapshots.pinLog(after);
+    return this.#stores.snapshots.manifests[0]?.last.index ?? 0;
   }
 
   readLog(after: LogIndex, maxBytes: number): Promise<CommittedEntries> {
+    const { genesis, log } = this.#stores;
     return readCommittedEntries(
-      { clusterId: this.#clusterId, raft: this.raft, store: this.#log },
+      { clusterId: genesis.clusterId, raft: this.raft, store: log },
       after,
       maxBytes,
     );
   }
 
-  /**
-   * Stops making snapshots of the state and sending them to peers. Called when the state is known to be
-   * wrong.
-   */
-  markStateCorrupt(): void {
-    this.#snapshots.markStateCorrupt();
-    this.scrubber.halt();
+  /** Called when a peer has proof that this node's log was once longer than it is now. */
+  onLogRegressed(proof: string): void {
+    if (this.#driver.isHalted) return;
+    this.halt();
+    const error = new QuorateError('REPAIRING', `${this.#node.settings.dataDir} is an older copy: ${proof}`);
+    this.#node.report({ type: 'dataLost', error });
   }
 
-  /**
-   * Asks the peer `from` for a snapshot that includes the log index `least`, and gives up leadership if this
-   * node leads. Called repeatedly while this node's state differs from the majority's.
-   */
-  refetchSnapshot(from: MemberId, least: LogIndex): void {
-    this.#snapshots.refetch(from, least);
-    this.post({ type: 'transferToAny' });
+  /** Called when the nodes of `majority` agree on another state than this one at the entry `index`. */
+  onStateDiverged(index: LogIndex, majority: readonly MemberId[]): void {
+    if (this.#driver.isHalted || this.#repair !== null) return;
+    const reason = `its state at index ${index} differs from that of ${formatList(majority.map(nodeNameOf))}`;
+    this.#beginRepair(reason, majority);
+    const message = `${reason}; this node is unavailable until it has fetched the correct state`;
+    this.#node.log.error({ code: 'CORRUPT' }, message);
+    this.#node.report({ type: 'stateDiverged', reason });
   }
 
-  /** True while this node needs a snapshot because the leader has compacted the entries that it lacks. */
-  get isCatchingUp(): boolean {
-    return this.#snapshots.isCatchingUp;
-  }
-
-  /**
-   * How long a write to the log has been unfinished, if the cluster has meanwhile gone on without this node;
-   * otherwise null. If all disks are slow, no node is stalled, because clients would gain nothing from
-   * another node.
-   */
-  get stalledMs(): Millis | null {
-    return this.#isStalled ? this.#clock.now() - (this.#writeBegunAt ?? this.#clock.now()) : null;
-  }
-
-  /** Whether `stalledMs` is set. */
-  get isStalled(): boolean {
-    return this.#isStalled;
-  }
-
-  /**
-   * Updates `isStalled` after each turn. It needs no timer, because each heartbeat causes a turn on a
-   * follower.
-   */
-  #checkWriteStall(): void {
-    let isStalled = this.#writeBegunAt !== null && this.#clock.now() - this.#writeBegunAt >= this.#stallMs;
-    if (isStalled && !this.#isStalled) {
-      const { leaderCommit, durableIndex, role } = this.raft.status();
-      isStalled = role !== 'leader' && (leaderCommit ?? 0) > durableIndex;
-    }
-    if (isStalled === this.#isStalled) return;
-    this.#isStalled = isStalled;
-    if (isStalled) this.post({ type: 'allClientsClosed' });
-    this.#owner.stallChanged(isStalled);
-  }
-
-  start(): void {
-    this.#tap?.restored(this.loop.applied);
-    this.#driver.start();
-    this.scrubber.start();
-  }
-
+  /** Stops for good. No disk operation begins after this call. */
   halt(): void {
     this.#driver.halt();
     this.loop.onHalted();
-    this.#snapshots.halt();
+    this.#storage.halt();
+    this.snapshots.halt();
     this.scrubber.halt();
+    this.#repair?.halt();
   }
 
-  #openSnapshots(
-    settings: NodeSettings,
-    { clusterId }: Genesis,
-    { snapshots: store, installer }: RuntimeStores,
-    host: NodeHost,
-    logger: Logger,
-  ): Snapshots {
-    const { snapshotLogBytes, diskReserveBytes } = settings;
-    const randomName = (): string => randomUint32(host).toString(16).padStart(8, '0');
-    return new Snapshots(
-      {
-        timers: this.loop.timers,
-        appliedState: () => this.#appliedState(),
-        appliedBytes: () => this.loop.appliedBytes,
-        connectedFollowers: () => this.raft.status().peers.filter(({ id }) => this.#node.linked.has(id)),
-        store,
-        machine: this.machine,
-        clock: host.clock,
-        writeLimiter: new BackgroundRateLimiter(host.clock, () => this.loop.appliedBytes),
-        stages: this.meters.stages,
-        clusterId,
-        committedAtStart: this.#log.recovered.commitHint,
-        everyLogBytes: snapshotLogBytes,
-        installer,
-        explain: this.#explain,
-        randomSuffix: randomName,
-        spaceFor: (freesBytes) => maxSnapshotBytes(freesBytes, this.#node.freeBytes(), diskReserveBytes),
-        // Disk pressure begins below one threshold of free space and clears above a higher one. Passing
-        // `true` compares with the higher one, so that the node keeps deleting old snapshots and log entries
-        // until the pressure has cleared.
-        isLowOnDisk: () => isDiskLow(this.#node.freeBytes() ?? Infinity, diskReserveBytes, true),
-        isLowOnMemory: () => this.loop.space.isLowOnMemory,
-        durableTerm: () => this.raft.durableTerm,
-        isUnconfirmed: () => this.#owner.isStateDisputed(),
-        hasUnresolvedMismatch: () => this.#owner.hasUnresolvedMismatch(),
-        agreedIndex: () => this.#owner.agreedIndex(),
-      },
-      {
-        send: (peer, message) => {
-          this.#node.peers.send(peer, message);
-          this.#node.flush();
-        },
-        made: ({ id, bytes }) => logger.info({ id, bytes }, 'created a snapshot'),
-        fetching: ({ id, bytes }, there) => logger.info({ id, bytes, there }, 'fetching a snapshot'),
-        compact: (through) => {
-          this.#explain?.({ about: 'snapshots' }, `compacted the log through entry ${through}`);
-          this.#log.compact(through, (base) => this.post({ type: 'compacted', base }));
-        },
-        fetched: (manifest) => this.#owner.snapshotFetched(manifest),
-        warn: (message) => logger.warn({}, message),
-        failed: (error) => this.#diskFailed(error),
-      },
-    );
+  /** Call this after `halt`. The commit index is otherwise stored only with the next entry. */
+  async storeCommitIndex(): Promise<void> {
+    invariant(this.#driver.isHalted, 'the loop must be halted, or two writes could overlap');
+    await this.#storage.storeCommitIndex(this.raft.status());
   }
 
-  #appliedState(): AppliedLogState {
-    const last = this.loop.applied;
-    const { membership, index: membershipIndex } = this.raft.membershipAt(last.index);
-    const terms = this.raft.termsThrough(last.index);
-    return { last, term: this.raft.status().term, membership, membershipIndex, terms };
+  /**
+   * Call this after `halt`. Releases the state, and resolves when no disk operation is in progress, so that
+   * the log and the directory can be closed.
+   */
+  async close(): Promise<void> {
+    invariant(this.#driver.isHalted, 'the loop must be halted, or it could start another write');
+    await this.#storage.idle;
+    await this.#stores.snapshots.idle();
+    this.machine.close();
   }
 
-  #createDeps({ diskReserveBytes }: NodeSettings, logger: Logger): LoopDeps {
-    const { peers, clients, scheduler } = this.#node;
+  #createLoopDeps(): LoopDeps {
+    const { settings, host, log, peers, clients, scheduler, disk, report } = this.#node;
     return {
       peers,
       clients,
       scheduler,
-      persist: (write) => this.#persist(write),
-      fetch: (fetch) => this.#fetch(fetch),
-      needsSnapshot: (leader) => this.#snapshots.requestSnapshot(leader),
-      stopped: () => this.#node.stopped(),
-      usableDiskBytes: () => (this.#node.freeBytes() ?? Infinity) - diskReserveBytes,
+      report,
+      persist: (write) => {
+        // Messages are sent before the local disk write starts, so that followers write at the same time.
+        this.#flush(peers);
+        this.#storage.persist(write);
+      },
+      fetch: (fetch) => this.#storage.fetch(fetch),
+      needsSnapshot: (leader) => this.snapshots.requestSnapshot(leader),
+      isFetchingSnapshot: () => this.snapshots.isCatchingUp,
+      usableDiskBytes: () => (disk.freeBytes ?? Infinity) - settings.diskReserveBytes,
       applied: () =>
-        this.#snapshots.onEntryApplied({ bytes: this.loop.appliedBytes, replayMs: this.loop.replayMs }),
+        this.snapshots.onEntryApplied({ bytes: this.loop.appliedBytes, replayMs: this.loop.replayMs }),
       outageSubtracted: ({ index }, outageMs) => {
-        const isNew = index > this.#log.recovered.commitHint;
+        const isNew = index > this.#stores.log.recovered.commitHint;
         if (!isNew || outageMs < MIN_LOGGED_OUTAGE_MS || this.machine.expiringKeyCount === 0) return;
         const message = `subtracted an outage of ${formatDuration(outageMs)} from TTLs and job delays`;
-        logger.info({ event: 'outage', outageMs, index }, message);
+        log.info({ event: 'outage', outageMs, index }, message);
       },
-      reportDigest: this.#owner.reportDigest,
-      explain: this.#explain,
-      audit: this.#audit,
-      logRequestBug: this.#logRequestBug,
+      reportDigest: (at, digest) => {
+        if (this.#repair === null) peers.states.publishDigest(at, digest);
+      },
+      explain: createDecisionLogger('debug', log),
+      audit: host.audit,
+      logRequestBug: createInternalErrorLogger(log),
     };
   }
 
-  /**
-   * Call this after `halt`. Resolves when no disk operation is in progress, so that the log and the directory
-   * can be closed.
-   */
-  async waitUntilIdle(): Promise<void> {
-    invariant(this.#driver.isHalted, 'the loop must be halted, or it could start another write');
-    await this.#writing;
-    await this.#snapshotStore.idle();
-  }
-
-  /**
-   * Call this after `halt`. Stores the commit index, so that the next start knows that the last entries were
-   * committed, and notices a leader that lacks them. A failure to store it loses nothing else, and is
-   * ignored.
-   */
-  async storeCommitIndex(): Promise<void> {
-    invariant(this.#driver.isHalted, 'the loop must be halted, or two writes could overlap');
-    await this.#writing;
-    const { term, durableTerm, durableIndex, commitIndex } = this.raft.status();
-    const commitHint = Math.min(commitIndex, durableIndex);
-    if (durableTerm !== term || commitHint <= this.#commitHint) return;
-    this.#writing = new Promise((resolve) => {
-      this.#log.write({ seq: 0, hardState: null, truncateFrom: null, append: [], commitHint }, () =>
-        resolve(),
-      );
-    });
-    await this.#writing;
-  }
-
-  /** Closes the log, so that another runtime can open it. */
-  async close(): Promise<void> {
-    await this.waitUntilIdle();
-    this.machine.close();
-    await this.#log.close();
-  }
-
-  #flush(): void {
+  #flush(peers: RuntimeDeps['peers'], clients?: RuntimeDeps['clients']): void {
     const before = this.meters.stages.enter('send');
-    this.#node.flush();
+    peers.flush();
+    clients?.flush();
     this.meters.stages.enter(before);
   }
 
-  /** Reads entries that are no longer in memory. After `halt` it does nothing, so that the log may be closed. */
-  #fetch({ fetch, from, to, maxBytes }: LogFetch): void {
-    if (this.#driver.isHalted) return;
-    this.#log.read(from, to, maxBytes, (error, entries) => {
-      if (this.#driver.isHalted) return;
-      if (error !== null) return this.#diskFailed(error);
-      this.post({ type: 'fetched', fetch, entries });
-    });
+  #sample(now: Millis): void {
+    if (!this.#isStalled && this.#hasFallenBehindOnDisk()) this.#beginStall();
+    if (!this.loop.isReplaying && !this.snapshots.isCatchingUp) this.#progress.logIfBehind(now);
+    this.#node.report({ type: 'sample' });
   }
 
   /**
-   * Starts a write to the log. Once it is synced, a `persisted` event tells the Raft core that it is durable.
+   * Whether a write to the log has lasted too long, while the cluster has gone on without this node. If all
+   * disks are slow, no node is stalled, because clients would gain nothing from another node.
    */
-  #persist(write: LogWrite): void {
-    const written = Promise.withResolvers<void>();
-    this.#writing = written.promise;
-    this.#commitHint = write.commitHint;
-    const begunAt = this.#clock.now();
-    this.#writeBegunAt = begunAt;
-    // Messages are sent before the local disk write starts, so that followers write at the same time.
-    this.#flush();
-    const before = this.meters.stages.enter('persist');
-    this.#log.write(write, (error) => {
-      written.resolve();
-      this.#writeBegunAt = null;
-      if (error !== null) return this.#diskFailed(error);
-      const now = this.#clock.now();
-      this.meters.recordLogWrite(now - begunAt, now);
-      this.#node.incidents.recordSecond('slow-sync', now, { lastedMs: now - begunAt });
-      this.post({ type: 'persisted', through: write.seq });
+  #hasFallenBehindOnDisk(): boolean {
+    if (this.#storage.writingMs < stallTimeoutMs(this.#node.settings)) return false;
+    const { leaderCommit, durableIndex, role } = this.raft.status();
+    return role !== 'leader' && (leaderCommit ?? 0) > durableIndex;
+  }
+
+  #beginStall(): void {
+    this.#isStalled = true;
+    this.post({ type: 'allClientsClosed' });
+    const message = `${this.stallReason}: this node is unavailable until the write completes`;
+    this.#node.log.error({ code: 'IO_FAILED' }, message);
+    this.#node.report({ type: 'stalled' });
+  }
+
+  #endStall(): void {
+    this.#isStalled = false;
+    this.#node.log.info({}, 'disk stall cleared: this node is serving again');
+    this.loop.reportAgain();
+  }
+
+  /** Stops making and sending snapshots of the wrong state, gives up leadership, and fetches the right one. */
+  #beginRepair(reason: string, majority: readonly MemberId[]): void {
+    const { settings, host, peers } = this.#node;
+    const minIndex = this.machine.appliedIndex;
+    this.snapshots.markStateCorrupt();
+    this.scrubber.halt();
+    this.#repair = new StateRepair({
+      clock: host.clock,
+      reason,
+      majority,
+      linked: peers.linked,
+      retryEveryMs: settings.maxElectionTimeoutMs,
+      fetchFrom: (peer) => {
+        this.snapshots.refetch(peer, minIndex);
+        this.post({ type: 'transferToAny' });
+      },
     });
-    this.meters.stages.enter(before);
+    this.#repair.fetchUntilHalted();
   }
 
   /**
    * Halts the runtime and fails the node after a disk error. A failed sync is never retried, because the
    * kernel may have dropped the data that it could not write.
    */
-  #diskFailed(cause: unknown): void {
+  #onDiskFailed(cause: unknown): void {
     this.halt();
-    if (QuorateError.is(cause)) return this.#node.failed(cause);
-    this.#node.failed(wrapError('IO_FAILED', 'disk failure', cause));
+    const error = QuorateError.is(cause) ? cause : wrapError('IO_FAILED', 'disk failure', cause);
+    this.#node.report({ type: 'failed', error });
+  }
+}
+
+/** Holds the node's runtime. Only the node changes it. */
+export class RuntimeSlot implements CurrentRuntime<NodeRuntime> {
+  running: NodeRuntime | null = null;
+
+  get serving(): NodeRuntime | null {
+    return this.running?.isServing === true ? this.running : null;
   }
 }

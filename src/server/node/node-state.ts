@@ -10,12 +10,12 @@
  */
 import type { Peers } from '../cluster/peers.ts';
 import type { NodeDirectory } from '../runtime/host/node-host.ts';
-import type { RuntimeLifecycle } from './runtime-loader.ts';
+import type { RuntimeLoader } from './runtime-loader.ts';
 
-interface MemberParts {
+export interface MemberParts {
   readonly directory: NodeDirectory;
   readonly peers: Peers;
-  readonly lifecycle: RuntimeLifecycle;
+  readonly loader: RuntimeLoader;
 }
 
 type OpenState =
@@ -38,7 +38,7 @@ export type NodeTransition =
   | { readonly type: 'open'; readonly done: Promise<void> }
   | { readonly type: 'directoryOpened'; readonly directory: NodeDirectory }
   | { readonly type: 'join'; readonly peers: Peers }
-  | { readonly type: 'bootstrapped'; readonly lifecycle: RuntimeLifecycle }
+  | { readonly type: 'bootstrapped'; readonly loader: RuntimeLoader }
   | { readonly type: 'stop' }
   | { readonly type: 'rejoin'; readonly done: Promise<void> }
   | { readonly type: 'close'; readonly done: Promise<void> };
@@ -63,7 +63,7 @@ export function nextState(state: NodeState, transition: NodeTransition): NodeSta
       return { type: 'joining', directory: state.directory, peers: transition.peers };
     case 'bootstrapped':
       if (state.type !== 'joining') break;
-      return { ...state, type: 'member', lifecycle: transition.lifecycle };
+      return { ...state, type: 'member', loader: transition.loader };
     case 'stop':
       if (state.type !== 'member') break;
       return { ...state, type: 'stopping' };
@@ -96,9 +96,9 @@ export function peersOf(state: NodeState): Peers | null {
   return isConnected(open) ? open.peers : null;
 }
 
-export function lifecycleOf(state: NodeState): RuntimeLifecycle | null {
+export function loaderOf(state: NodeState): RuntimeLoader | null {
   const open = openStateOf(state);
-  return open.type === 'member' || open.type === 'stopping' ? open.lifecycle : null;
+  return open.type === 'member' || open.type === 'stopping' ? open.loader : null;
 }
 
 /**

@@ -1,6 +1,7 @@
 /**
  * One node in this process: opens its ports, finds its cluster, runs its event loop and serves its clients.
- * node-state.ts has the states of its life.
+ * node-state.ts has the states of its life. It owns its `Peers` and one `NodeRuntime` at a time, which reports
+ * to `#onRuntimeEvent`.
  *
  * If its data cannot be used, the node starts again with a new directory, as a new member with the same name.
  * If it has another history than its cluster, it keeps its data and only tells its peers so
@@ -44,29 +45,34 @@ import type { NodeDirectory, NodeHost, RunningNodeInfo } from '../runtime/host/n
 import { AsyncWorkMeter } from '../scheduling/async-work-meter.ts';
 import { notReadyRejection, rejectionForPhase } from '../status/phases.ts';
 import { RestartReadinessChecker } from '../status/restart-readiness-checker.ts';
+import { createClientEffects } from './client-effects.ts';
 import { type ClientProtocols, createClientProtocols } from './client-protocols.ts';
 import { type ClientServices, createClientServices } from './client-services.ts';
-import { captureStartTime, describeNode, isRuntimeReady, type StartTime } from './describe-node.ts';
-import { createClientEffects, createPeerEffects } from './effects.ts';
+import { captureStartTime, describeNode, type StartTime } from './describe-node.ts';
 import { nodeConditionOf } from './node-condition.ts';
 import { asQuorateError, interruptionError, missingTlsError } from './node-errors.ts';
+import { NodeRuntime, RuntimeSlot } from './node-runtime.ts';
 import {
   directoryOf,
   INITIAL_STATE,
   isConnected,
   isStopping,
-  lifecycleOf,
+  loaderOf,
+  type MemberParts,
   type NodeState,
   type NodeTransition,
   nextState,
   peersOf,
   pendingDirectoryOperation,
 } from './node-state.ts';
-import { RuntimeLifecycle } from './runtime-loader.ts';
+import { RuntimeLoader } from './runtime-loader.ts';
+import type { RuntimeDeps, RuntimeEvent, RuntimeStores } from './runtime-types.ts';
 import { logStartProgress } from './start-progress.ts';
 
 const WITHOUT_STATE =
   'it is replaying its log (which may require a leader), is still joining, or has been removed';
+
+type ServingChange = Extract<RuntimeEvent, { type: 'access' | 'leadership' | 'readiness' | 'sample' }>;
 
 export class RunningNode {
   readonly id: string;
@@ -79,6 +85,7 @@ export class RunningNode {
   readonly #ready = Promise.withResolvers<void>();
   readonly #failed = Promise.withResolvers<QuorateError>();
   readonly #stopped = Promise.withResolvers<void>();
+  readonly #current = new RuntimeSlot();
   readonly #clients: ClientServices;
   readonly #reconnects = new ReconnectDelays();
   readonly #access: NodeAccess;
@@ -106,15 +113,15 @@ export class RunningNode {
     this.#settings = settings;
     this.#recentEvents = new RecentEvents(log, host.clock, settings);
     this.#log = this.#recentEvents.log;
-    const { limits } = settings;
-    this.#clients = createClientServices(limits, host, (event) => this.runtime?.post(event));
+    const current = this.#current;
+    this.#clients = createClientServices(settings.limits, host, (event) => current.serving?.post(event));
     const { io } = this.#clients.scheduler;
     this.survivor = new Survivor({
       settings: () => this.#settings,
       host,
       log: this.#log,
       directory: () => (isConnected(this.#state) ? this.#state.directory : null),
-      running: () => this.#lifecycle?.running ?? null,
+      current,
       status: () => this.status(),
       poll: async () => (await this.#peers?.peerPoller.poll()) ?? null,
       restart: (work) => this.#restartForRecovery(work),
@@ -124,14 +131,14 @@ export class RunningNode {
       access: this.#access,
       clock: host.clock,
       save: async (record) => await this.#directory?.saveAccess(record),
-      failed: (error) => this.#fail(error),
+      failed: this.#fail,
     });
     const { findStartProblems } = host;
     this.#nextStart =
       findStartProblems && new RestartReadinessChecker(host.clock, () => findStartProblems(this.#currentRun));
     this.#admin = new NodeAdmin(
       {
-        runtime: () => this.runtime,
+        current,
         connect: this.#connect,
         status: () => this.status(),
         condition: () => this.#condition,
@@ -139,14 +146,12 @@ export class RunningNode {
         faults: host.faults,
         access: this.#access,
         accessSaved: () => this.#storedAccess.saved,
-        hasState: () => (this.runtime?.loop.access ?? null) !== null,
         audit: host.audit,
         nextStart: this.#nextStart,
         ports: () => ({ descriptors: this.#descriptors, peers: this.#peers, etcd: this.#protocols.etcd }),
         init: (options) => this.init(options),
         recover: (request) => this.#recover(request),
-        leaderRequests: () => this.#requirePeers().leaderRequests,
-        relay: () => this.#requirePeers().relay,
+        requirePeers: () => this.#requirePeers(),
         clock: host.clock,
         waitForLongStep: new AsyncWorkMeter(io, io.clock).waitInQueue,
       },
@@ -165,26 +170,22 @@ export class RunningNode {
       clients: this.#clients,
       admin: this.#admin,
       connect: this.#connect,
-      runtime: () => this.runtime,
+      current,
       members: () => this.#peers?.members,
     });
     const { clock, wallNow } = host;
-    const recorder = { clock, log: this.#log, client: this.#admin.ownClient, runtime: () => this.runtime };
+    const recorder = { clock, log: this.#log, client: this.#admin.ownClient };
     this.#failovers = wallNow === undefined ? null : new FailoverRecorder({ ...recorder, wallNow });
+    const post = (event: LoopEvent): void => current.running?.post(event);
     this.#disk = new DiskMonitor({
       settings,
       machine: host,
       log: this.#log,
-      node: {
-        post: (event) => this.#lifecycle?.post(event),
-        shortages: () => this.runtime?.loop.space ?? null,
-        fail: (error) => this.#fail(error),
-      },
+      node: { post, shortages: () => current.serving?.loop.space ?? null, fail: this.#fail },
     });
-    const post = (event: LoopEvent): void => this.#lifecycle?.post(event);
     const heap = host.openHeap?.() ?? null;
     const nativeBytes = (): number => {
-      const machine = this.#lifecycle?.runtime?.machine;
+      const machine = current.serving?.machine;
       return machine === undefined ? 0 : nativeBytesOf(machine, settings.history.retainedBytes);
     };
     this.#heap =
@@ -213,8 +214,8 @@ export class RunningNode {
    * The running `NodeRuntime` (Raft, state machine and event loop); null while this node cannot serve
    * requests.
    */
-  get runtime(): RuntimeLifecycle['runtime'] {
-    return this.#lifecycle?.runtime ?? null;
+  get runtime(): NodeRuntime | null {
+    return this.#current.serving;
   }
 
   get #directory(): NodeDirectory | null {
@@ -223,10 +224,6 @@ export class RunningNode {
 
   get #peers(): Peers | null {
     return peersOf(this.#state);
-  }
-
-  get #lifecycle(): RuntimeLifecycle | null {
-    return lifecycleOf(this.#state);
   }
 
   get #currentRun(): RunningNodeInfo {
@@ -272,9 +269,7 @@ export class RunningNode {
     this.#settings = withBoundPorts(this.#settings, this);
     this.#watchDescriptors(this.#listeners.client);
     try {
-      const hasSpace = await this.#disk.checkSpaceToStart(
-        () => void this.#start().catch((error) => this.#fail(error)),
-      );
+      const hasSpace = await this.#disk.checkSpaceToStart(() => void this.#start().catch(this.#fail));
       if (hasSpace) await this.#start();
       // Rules of another format are not corrupt. The start has rejected those.
       if (hasUnreadableRules) this.#log.warn({ code: 'CORRUPT' }, CORRUPT_RULES);
@@ -335,7 +330,7 @@ export class RunningNode {
   };
 
   /** Passes the access rules of the runtime to the ports. Returns false if this node must serve no data. */
-  #followAccess(runtime: NonNullable<RuntimeLifecycle['runtime']>): boolean {
+  #followAccess(runtime: NodeRuntime): boolean {
     const state = runtime.loop.access;
     if (state === null) return false;
     if (state !== this.#access.state) {
@@ -359,9 +354,9 @@ export class RunningNode {
   #disconnectAll(reason: QuorateError): void {
     this.#clients.intake.close();
     this.#clients.port.closeAll(reason);
-    this.#protocols.etcd.followNode();
+    this.#protocols.etcd.onInterrupted();
     this.#admin.rejectOpenTransfers(reason);
-    this.#peers?.leaderRequests.poll();
+    this.#peers?.leaderRequests.recheck();
   }
 
   #watchDescriptors(port: BoundListeners['client']): void {
@@ -423,23 +418,14 @@ export class RunningNode {
       directory,
       host: this.#host,
       recentEvents: this.#recentEvents,
-      effects: {
-        post: (event) => this.#lifecycle?.post(event),
-        bootstrapped: (genesis) => this.#onBootstrapped(directory, genesis, peers),
-        runtime: () => this.runtime,
-        raft: () => this.#lifecycle?.raft ?? null,
-        admitted: (...admission) => this.#rejoinCluster(peers, () => directory.completeJoin(...admission)),
-        replaced: (reason) => this.#rejoinCluster(peers, () => directory.replaceWithEmpty(reason)),
-        returned: (...given) => this.#rejoinCluster(peers, () => directory.returnToCluster(...given)),
-        forked: (forked) => this.#rejoinCluster(peers, () => directory.saveForkPoint(forked)),
-        superseded: (...recoveredCluster) =>
-          this.#rejoinCluster(peers, () => directory.yieldToRecoveredCluster(...recoveredCluster)),
-        leaderTasks: createLeaderTasks(this.#admin),
+      current: this.#current,
+      admin: {
+        ...createLeaderTasks(this.#admin),
         report: (call, sender) => reportToPeer(this.#admin, call, sender),
-        timeoutMultiplier: () =>
-          this.#lifecycle?.runtime?.raft.timeoutMultiplier(this.#host.clock.now()) ?? 1,
-        failed: (error) => this.#fail(error),
       },
+      bootstrapped: (genesis) => this.#onBootstrapped(directory, genesis, peers),
+      rejoin: (work) => this.#rejoinCluster(peers, work),
+      failed: this.#fail,
     });
     this.#transition({ type: 'join', peers });
     peers.start();
@@ -453,28 +439,32 @@ export class RunningNode {
   #rejoinCluster(former: Peers, work: () => Promise<void>): void {
     const state = this.#state;
     if (!isConnected(state) || state.peers !== former) return;
-    const lifecycle = lifecycleOf(state);
+    const loader = loaderOf(state);
+    const runtime = this.#current.running;
     // Begin after the caller has returned, because it may be a callback of the parts that are closed here.
     const done = Promise.resolve().then(async () => {
       await former.close();
-      await lifecycle?.close();
+      await loader?.idle;
+      await runtime?.close();
       await this.#storedAccess.saved;
       await work();
       return this.#joinCluster(state.directory);
     });
-    done.catch((error: unknown) => this.#fail(error));
+    done.catch(this.#fail);
     this.#transition({ type: 'rejoin', done });
-    lifecycle?.halt();
+    this.#current.running = null;
+    loader?.halt();
+    runtime?.halt();
     this.#onRuntimeInterrupted(state);
   }
 
   async #restartForRecovery(work: () => Promise<void>): Promise<void> {
     const peers = this.#peers;
-    const lifecycle = this.#lifecycle;
+    const runtime = this.#current.running;
     if (peers === null) throw new Error('a recovery step started while the node was restarting');
     this.#rejoinCluster(peers, async () => {
       // The commit index tells which memberships of the log may still be in force.
-      await lifecycle?.storeCommitIndex();
+      await runtime?.storeCommitIndex();
       await work();
     });
     await pendingDirectoryOperation(this.#state);
@@ -493,52 +483,87 @@ export class RunningNode {
     const { forked, retired } = directory.identity;
     if (!isConnected(this.#state) || this.#state.peers !== peers) return;
     if (forked !== null || retired !== null) return;
-    const lifecycle = new RuntimeLifecycle({
+    const deps: RuntimeDeps = {
       settings: this.#settings,
-      genesis,
-      directory,
       host: this.#host,
       log: this.#log,
-      node: {
-        peers: createPeerEffects(peers, this.#log),
-        clients: createClientEffects(this.#clients, this.#log, this.#host.tap),
-        incidents: this.#recentEvents.incidents,
-        scheduler: this.#clients.scheduler,
-        voters: () => peers.members.voters,
-        flush: () => this.#endOfTurn(),
-        stopped: () => this.#stopped.resolve(),
-        freeBytes: () => this.#disk.freeBytes,
-        interrupted: () => this.#onRuntimeInterrupted(this.#state),
-        dataLost: ({ message }) => this.#rejoinCluster(peers, () => directory.replaceWithEmpty(message)),
-        linked: peers.linked,
-        failed: (error) => this.#fail(error),
-      },
-    });
-    this.#transition({ type: 'bootstrapped', lifecycle });
-    lifecycle.open();
+      peers,
+      clients: createClientEffects(this.#clients, this.#log, this.#host.tap),
+      incidents: this.#recentEvents.incidents,
+      scheduler: this.#clients.scheduler,
+      disk: this.#disk,
+      report: (event) => this.#onRuntimeEvent(event, member),
+    };
+    const start = (stores: RuntimeStores): NodeRuntime => {
+      const runtime = new NodeRuntime(stores, deps);
+      this.#current.running = runtime;
+      peers.states.resetOwnDigests();
+      peers.rollbacks.onLogOpened(stores.log);
+      runtime.start();
+      return runtime;
+    };
+    const loader = new RuntimeLoader({ ...deps, genesis, directory, start });
+    const member = { directory, peers, loader };
+    this.#transition({ type: 'bootstrapped', loader });
+    peers.rollbacks.start();
+    loader.load();
   }
 
-  #endOfTurn(): void {
-    const peers = this.#peers;
-    peers?.flush();
-    this.#clients.scheduler.io.onFlushed();
-    const { runtime } = this;
-    if (runtime !== null) this.#followAccess(runtime);
-    this.#clients.port.flush();
-    this.#protocols.etcd.followNode();
-    peers?.leaderRequests.poll();
-    if (runtime !== null) {
-      this.#recentEvents.turn(runtime);
-      this.#failovers?.turn(runtime);
+  /** The one way out of a runtime. */
+  #onRuntimeEvent(event: RuntimeEvent, member: MemberParts): void {
+    const { directory, peers, loader } = member;
+    const { running, serving } = this.#current;
+    switch (event.type) {
+      case 'access':
+      case 'leadership':
+      case 'readiness':
+      case 'sample':
+        if (serving !== null) this.#onLoopChange(event, serving, member);
+        return;
+      case 'stopped':
+        return this.#stopped.resolve();
+      case 'stalled':
+        return this.#onRuntimeInterrupted(this.#state);
+      case 'stateDiverged':
+        this.#onRuntimeInterrupted(this.#state);
+        return loader.distrustSnapshots(event.reason);
+      case 'snapshotFetched':
+        if (running === null || !isConnected(this.#state)) return;
+        running.halt();
+        this.#current.running = null;
+        peers.rollbacks.onLogClosed();
+        this.#onRuntimeInterrupted(this.#state);
+        return loader.replace(running, event.manifest);
+      case 'dataLost':
+        if (!directory.hasOtherVoters) return this.#fail(event.error);
+        return this.#rejoinCluster(peers, () => directory.replaceWithEmpty(event.error.message));
+      case 'failed':
+        return this.#fail(event.error);
     }
-    if (this.#directory?.hasRedundantData === true && isRuntimeReady(this.runtime)) {
-      this.#directory.deleteLostData().catch((error: unknown) => this.#fail(error));
-    }
-    if (!this.#isReady && isRuntimeReady(this.runtime)) {
-      this.#isReady = true;
-      peers?.updateLevelAndZones();
-      this.#recentEvents.logReady(this.runtime);
-      this.#ready.resolve();
+  }
+
+  /** Passes a change of a runtime that serves to all parts that depend on it. */
+  #onLoopChange(change: ServingChange, runtime: NodeRuntime, { directory, peers }: MemberParts): void {
+    switch (change.type) {
+      case 'access':
+        return void this.#followAccess(runtime);
+      case 'leadership':
+        this.#protocols.etcd.onLeadershipChanged(change.leader);
+        peers.leaderRequests.recheck();
+        this.#recentEvents.onLeadershipChanged(runtime.loop.view);
+        return this.#failovers?.observe(runtime);
+      case 'sample':
+        this.#recentEvents.sample(runtime);
+        return this.#failovers?.observe(runtime);
+      case 'readiness':
+        this.#protocols.etcd.onReadinessChanged(change.state);
+        if (change.state !== 'ready') return;
+        if (directory.hasRedundantData) directory.deleteLostData().catch(this.#fail);
+        if (this.#isReady) return;
+        this.#isReady = true;
+        peers.updateLevelAndZones();
+        this.#recentEvents.logReady(runtime.loop.view);
+        return this.#ready.resolve();
     }
   }
 
@@ -553,7 +578,7 @@ export class RunningNode {
   }
 
   get #condition(): NodeCondition {
-    return nodeConditionOf(this.#state, this.id, this.#disk);
+    return nodeConditionOf(this.#state, this.#current.running, this.id, this.#disk);
   }
 
   status(): NodeStatus {
@@ -561,7 +586,7 @@ export class RunningNode {
       ...this.#condition,
       settings: this.#settings,
       identity: this.#directory?.identity ?? null,
-      lifecycle: this.#lifecycle,
+      runtime: this.runtime,
       peers: this.#peers,
       recentEvents: this.#recentEvents,
       restarts: this.#run?.restarts ?? [],
@@ -614,7 +639,10 @@ export class RunningNode {
     this.#descriptors?.stop();
     this.#disk.stop();
     this.#heap?.stop();
-    this.#lifecycle?.halt();
+    const loader = loaderOf(this.#state);
+    const runtime = this.#current.running;
+    loader?.halt();
+    runtime?.halt();
     this.#disconnectAll(interruptionError('stopping'));
     await this.#protocols.etcd.close();
     await this.#peers?.close();
@@ -622,25 +650,25 @@ export class RunningNode {
     // Wait for a start in progress to finish. Ignore its error, which is reported through `openNode` or
     // `failed`.
     await pendingDirectoryOperation(this.#state).catch(() => {});
-    if (isStopping(this.#state) && !this.#hasFailed) await this.#lifecycle?.storeCommitIndex();
-    await this.#lifecycle?.close();
+    if (isStopping(this.#state) && !this.#hasFailed) await runtime?.storeCommitIndex();
+    await loader?.idle;
+    await runtime?.close();
     await this.#host.audit?.stop();
     await this.#storedAccess.saved;
     if (this.#run !== undefined && !this.#hasFailed) await this.#run.end();
     await this.#directory?.close();
   }
 
-  #fail(cause: unknown): void {
+  readonly #fail = (cause: unknown): void => {
     const error = asQuorateError(cause);
     this.#hasFailed = true;
     this.#log.error({ code: error.code, err: error.cause }, error.message);
-    this.#lifecycle?.halt();
     this.#ready.reject(error);
     // Close the node first, so that nothing is served after a failure. Report `error` even if closing fails
     // too.
     const reportFailure = (): void => this.#failed.resolve(error);
     this.close().then(reportFailure, reportFailure);
-  }
+  };
 }
 
 function hasLimits(port: Partial<PortLimits>): port is PortLimits {

@@ -1,20 +1,36 @@
+/** Builds the options of a runtime's Raft core and loop, from the settings and from the data on disk. */
 import { KeyRangeSet } from '../../kv/access/key-ranges.ts';
+import type { RaftOptions } from '../../raft/contract/io.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import type { Genesis } from '../../wire/messages/peer-protocol.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
+import { leaderRankOf } from '../../wire/names/zones.ts';
 import { parseKeyRange } from '../config/key-patterns.ts';
 import { runtimeTuning } from '../config/runtime-tuning.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import type { NodeLoopOptions } from '../runtime/contract/loop-types.ts';
-import type { NodeHost } from '../runtime/host/node-host.ts';
+import { createDecisionLogger } from '../runtime/host/logger.ts';
+import { type NodeHost, randomUint32 } from '../runtime/host/node-host.ts';
 import type { NodeMetrics } from '../runtime/metrics/node-metrics.ts';
-import type { RuntimeStores } from './runtime-types.ts';
+import type { RuntimeDeps, RuntimeStores } from './runtime-types.ts';
 
-/** Builds the options of `NodeLoop` from the settings and from the data on disk. */
+export function buildRaftOptions({ self }: RuntimeStores, { settings, host, log }: RuntimeDeps): RaftOptions {
+  return {
+    id: self,
+    heartbeatMs: settings.heartbeatMs,
+    minElectionTimeoutMs: settings.minElectionTimeoutMs,
+    maxElectionTimeoutMs: settings.maxElectionTimeoutMs,
+    ...runtimeTuning(settings.memoryBytes, host.runtimeTuning),
+    random: () => randomUint32(host),
+    termId: randomUint32(host),
+    explain: createDecisionLogger('debug', log),
+    leaderRankOf,
+    warn: createDecisionLogger('warn', log),
+  };
+}
+
 export function buildLoopOptions(
   settings: NodeSettings,
-  genesis: Genesis,
-  { self, log, restored }: RuntimeStores,
+  { self, genesis, log, restored }: RuntimeStores,
   { tap, runtimeTuning: changes }: NodeHost,
   meters: NodeMetrics,
 ): NodeLoopOptions {

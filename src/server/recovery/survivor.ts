@@ -32,6 +32,7 @@ import { nodeNamesOf } from '../cluster/members/membership-plans.ts';
 import { isAddress } from '../cluster/members/peer-address.ts';
 import { type PeerPoll, recoveryBlocker } from '../cluster/members/peer-statuses.ts';
 import type { NodeSettings } from '../config/settings.ts';
+import type { CurrentRuntime } from '../runtime/contract/active-runtime.ts';
 import type { LeaderView } from '../runtime/contract/leader-view.ts';
 import type { Logger } from '../runtime/host/logger.ts';
 import type { NodeDirectory, NodeHost } from '../runtime/host/node-host.ts';
@@ -49,7 +50,7 @@ export interface SurvivorDeps {
   readonly log: Logger;
   /** Returns null while the node starts, stops or restarts. */
   directory(): NodeDirectory | null;
-  running(): SurvivorRuntime | null;
+  readonly current: Pick<CurrentRuntime<SurvivorRuntime>, 'running'>;
   status(): NodeStatus;
   /** Asks the node's peers now. Resolves with null if the node restarts or stops meanwhile. */
   poll(): Promise<PeerPoll | null>;
@@ -244,7 +245,7 @@ export class Survivor {
     if (forked !== null) {
       return { kind: 'unusable', reason: `its history has forked at index ${forked.index}` };
     }
-    const runtime = this.#node.running();
+    const runtime = this.#node.current.running;
     if (runtime === null) return { kind: 'busy', reason: this.#node.status().waitingFor };
     return this.#runningState(runtime, { isTrusted }, timeOfDayMs);
   }

@@ -9,6 +9,7 @@ import { membersOf } from '../../raft/members/quorum.ts';
 import type { Raft } from '../../raft/raft.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
 import { canRemainNonVoter } from '../../wire/names/registrations.ts';
+import type { ReadyState } from '../runtime/contract/loop-types.ts';
 import { probeFailure } from './phases.ts';
 
 export type Readiness = Pick<
@@ -38,6 +39,54 @@ export type ReadyCheck = (typeof READY_CHECKS)[number];
 /** Returns why the node is not ready, or null if it is. */
 export function notReadyReason(status: Readiness, maxLagMs: number | null): string | null {
   return cannotFollowReason(status) ?? notMemberReason(status) ?? lagReason(status, maxLagMs);
+}
+
+interface ReplicatingRuntime {
+  readonly raft: Pick<Raft, 'status' | 'membershipAt'>;
+  /** Whether the node needs a snapshot. */
+  readonly isCatchingUp: boolean;
+}
+
+/** Checks the readiness of a runtime that serves, without building the whole status. */
+export function readyStateOf(runtime: ReplicatingRuntime | null): ReadyState {
+  const rest = {
+    phase: 'serving',
+    waitingFor: '',
+    leaderContactMsAgo: 0,
+    stalenessMs: null,
+    digest: '',
+  } as const;
+  const status = { ...rest, ...replicationProgressOf(runtime) };
+  if (notReadyReason(status, null) === null) return 'ready';
+  return notReadyReason(ignoreApplyBacklog(status), null) === null ? 'applying' : 'unready';
+}
+
+type ReplicationProgress = Pick<
+  Readiness,
+  'leader' | 'isCatchingUp' | 'hasVote' | 'isReplica' | 'commitIndex' | 'appliedIndex'
+>;
+
+export function replicationProgressOf(runtime: ReplicatingRuntime | null): ReplicationProgress {
+  if (runtime === null) {
+    return {
+      leader: null,
+      isCatchingUp: false,
+      hasVote: false,
+      isReplica: false,
+      commitIndex: 0,
+      appliedIndex: 0,
+    };
+  }
+  const { leader, leaderCommit, commitIndex, lastApplied } = runtime.raft.status();
+  const hasVote = isCommittedVoter(runtime.raft);
+  return {
+    leader: leader === null ? null : nodeNameOf(leader),
+    isCatchingUp: runtime.isCatchingUp || (leader !== null && leaderCommit === null),
+    hasVote,
+    isReplica: !hasVote && isReplicaEligible(runtime.raft),
+    commitIndex: leaderCommit ?? commitIndex,
+    appliedIndex: lastApplied,
+  };
 }
 
 /** Returns why the node fails one check, or null if it passes. */

@@ -2,12 +2,12 @@
 import { FREE_PORT } from '../../server/config/bound-ports.ts';
 import type { NodeSettings } from '../../server/config/settings.ts';
 import { bootstrapAndAwaitReady } from '../../server/node/bootstrap.ts';
-import { isRuntimeReady } from '../../server/node/describe-node.ts';
 import { openStderrLog } from '../../server/node/embedded-log.ts';
 import type { RunningNode } from '../../server/node/node.ts';
 import { openNode } from '../../server/node/open-node.ts';
 import { systemHost } from '../../server/node/system-host.ts';
 import type { NodeHost } from '../../server/runtime/host/node-host.ts';
+import { readyStateOf } from '../../server/status/readiness.ts';
 import type { QuorateError } from '../../wire/errors.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
 import type { Member, NodeState } from '../cluster/backend.ts';
@@ -48,7 +48,7 @@ export class LocalMember implements Member {
 
   async leaderId(): Promise<string | null> {
     const runtime = this.#node?.runtime ?? null;
-    const leader = isRuntimeReady(runtime) ? (runtime?.loop.view.leader ?? null) : null;
+    const leader = readyStateOf(runtime) === 'ready' ? (runtime?.loop.view.leader ?? null) : null;
     return leader === null ? null : nodeNameOf(leader);
   }
 

@@ -171,6 +171,8 @@ export type PeerMessage =
    */
   | { readonly type: 'arriving' };
 
+export type PeerMessageOf<Type extends PeerMessage['type']> = Extract<PeerMessage, { readonly type: Type }>;
+
 /** The messages with which empty nodes carry out `quorate init` (server/cluster/bootstrap/bootstrap.ts). */
 export type ClusterInitMessage =
   /**

@@ -6,7 +6,6 @@ import { expect, test } from 'vitest';
 import { connect } from '../../../src/client/index.ts';
 import type { NodeStatus } from '../../../src/server/index.ts';
 import type { RunningNode } from '../../../src/server/node/node.ts';
-import { asMemberId } from '../../../src/wire/names/member-id.ts';
 import { Nodes, until } from '../../support/in-process-nodes.ts';
 
 /**
@@ -125,12 +124,9 @@ test('a node recovers that has a wrong state and is an older copy at the same ti
   const said: string[] = [];
   const node = await nodes.launch(id, (message) => {
     said.push(message);
-    const logRegression = {
-      type: 'peerMessages',
-      peer: asMemberId(leader.id),
-      messages: [{ type: 'logRegression' }],
-    } as const;
-    if (message.startsWith('its state at')) queueMicrotask(() => runtime.post(logRegression));
+    if (message.startsWith('its state at')) {
+      queueMicrotask(() => runtime.onLogRegressed('its log was longer'));
+    }
   });
   await node.ready;
   const runtime = node.runtime ?? expect.unreachable();

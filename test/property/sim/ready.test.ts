@@ -5,8 +5,7 @@
  */
 import { expect, test } from 'vitest';
 
-import { isRuntimeReady } from '../../../src/server/node/describe-node.ts';
-import { notReadyReason } from '../../../src/server/status/readiness.ts';
+import { notReadyReason, readyStateOf } from '../../../src/server/status/readiness.ts';
 import type { SimulatedNode } from '../../simulator/node/simulated-node.ts';
 import { LinkedCluster } from './connectivity/linked-cluster.ts';
 
@@ -18,7 +17,8 @@ const ROUND_TRIP_MS = 20;
 /** Either the `ready` line or `/readyz` is enough for an operator. */
 function saysReady({ running }: SimulatedNode): boolean {
   return (
-    running !== null && (isRuntimeReady(running.runtime) || notReadyReason(running.status(), null) === null)
+    running !== null &&
+    (readyStateOf(running.runtime) === 'ready' || notReadyReason(running.status(), null) === null)
   );
 }
 

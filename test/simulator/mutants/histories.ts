@@ -44,7 +44,7 @@ export const HISTORIES: readonly Mutant[] = [
   {
     name: 'history-term-ids-not-compared',
     effect: 'Two histories that have reached the same term look alike, so a node appends to a different log.',
-    file: 'src/server/node/node-runtime.ts',
+    file: 'src/server/node/runtime-options.ts',
     find: 'termId: randomUint32(host),',
     replace: 'termId: 0,',
     detector: { firstSeed: 10, ...simulated(['older-copies', 'crash'], 3) },

@@ -35,9 +35,9 @@ export const LEVELS: readonly Mutant[] = [
   {
     name: 'level-clock-request-to-old-node',
     effect: 'A node of version 0.3 gets a message that it cannot decode.',
-    file: 'src/server/cluster/peers.ts',
-    find: 'if (negotiatedLevel >= LEVEL_0_4) this.clocks.linkUp(peer);',
-    replace: 'this.clocks.linkUp(peer);',
+    file: 'src/server/cluster/peer-router.ts',
+    find: 'if (negotiatedLevel >= LEVEL_0_4) owners.clocks.linkUp(peer);',
+    replace: 'owners.clocks.linkUp(peer);',
     detector: violates('other-version', 'a node gets nothing above its feature level'),
   },
   {

@@ -308,7 +308,8 @@ export const RAFT: readonly Mutant[] = [
   },
   {
     name: 'raft-drain-skipped',
-    effect: 'A follower does not notice that it owes an acknowledgement, so each write waits for a heartbeat.',
+    effect:
+      'A follower does not notice that it owes an acknowledgement, so each write waits for a heartbeat.',
     file: 'src/raft/output.ts',
     find: 'hasElectionMessages(core) || isAcknowledgementDue(core)',
     replace: 'hasElectionMessages(core)',

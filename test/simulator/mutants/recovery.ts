@@ -82,9 +82,9 @@ export const RECOVERY: readonly Mutant[] = [
   {
     name: 'recovery-old-nodes-never-told',
     effect: 'The old site goes on serving after the network has healed.',
-    file: 'src/server/cluster/peers.ts',
+    file: 'src/server/cluster/member-search.ts',
     find: 'if (roster !== null && isRecoveredFrom(',
-    replace: 'if (roster !== null && this.#effects.runtime() === null && isRecoveredFrom(',
+    replace: 'if (roster !== null && node.current.serving === null && isRecoveredFrom(',
     detector: { firstSeed: 2, ...SIMULATED },
   },
   {

@@ -34,7 +34,7 @@ export const SERVER: readonly Mutant[] = [
     effect:
       "A node closes its directory while a snapshot's chunk is still being written. The next process that opens it shares the file with the old one.",
     file: 'src/server/node/node-runtime.ts',
-    find: 'await this.#snapshotStore.idle();',
+    find: 'await this.#stores.snapshots.idle();',
     replace: '',
     detector: { test: 'test/unit/server/maintenance/snapshots/closing.test.ts' },
   },
@@ -81,9 +81,8 @@ export const SERVER: readonly Mutant[] = [
     effect:
       'A node builds the state of a fetched snapshot before it has released its old one. If the keys fill half of its heap, it aborts at every start.',
     file: 'src/server/node/runtime-loader.ts',
-    find: 'this.#closeRuntime(this.#runtime); this.#enqueue(() => this.#installSnapshotAndOpen(manifest));',
-    replace:
-      'const old = this.#runtime; this.#closeRuntime(old); this.#enqueue(() => this.#installSnapshotAndOpen(manifest).then(() => old.halt()));',
+    find: 'this.#enqueue(() => this.#installSnapshotAndLoad(manifest));',
+    replace: 'this.#enqueue(() => this.#installSnapshotAndLoad(manifest).then(() => old.halt()));',
     detector: { test: 'test/unit/server/maintenance/snapshots/installing.test.ts' },
   },
   {
@@ -171,15 +170,8 @@ export const SERVER: readonly Mutant[] = [
     effect:
       'A node whose disk has had fewer writes than other nodes remember is accepted. It runs on an older copy of its directory, and votes as if it had kept its promises.',
     file: 'src/server/cluster/divergence/rollback-detector.ts',
-    find: "if (message.type === 'durableWrites' && message.writes >= remembered) {",
-    replace: "if (message.type === 'durableWrites') {",
-    also: [
-      {
-        file: 'src/server/cluster/divergence/rollback-detector.ts',
-        find: "} else if (message.type === 'durableWrites') { this.#rolledBack.add(peer); this.#notifyOfRollback(peer);",
-        replace: '',
-      },
-    ],
+    find: 'if (writes < (this.#remembered.get(peer) ?? 0)) {',
+    replace: 'if (writes < 0) {',
     detector: { test: 'test/unit/server/cluster/rollback-detector.test.ts' },
   },
   {
@@ -205,9 +197,9 @@ export const SERVER: readonly Mutant[] = [
     name: 'server-quarantined-node-serves',
     effect:
       'A node that knows that its state is wrong disconnects its clients, but serves new ones from that state.',
-    file: 'src/server/node/runtime-loader.ts',
-    find: 'return this.#guard.isQuarantined || this.#runtime?.isStalled === true ? null : this.#runtime;',
-    replace: 'return this.#runtime?.isStalled === true ? null : this.#runtime;',
+    file: 'src/server/node/node-runtime.ts',
+    find: 'return this.#repair === null && !this.#isStalled;',
+    replace: 'return !this.#isStalled;',
     detector: { test: 'test/property/sim/wrong-state.test.ts' },
   },
   {

@@ -7,10 +7,10 @@ import type { MemberId } from '../../../src/raft/contract/types.ts';
 import type { InitOptions } from '../../../src/server/cluster/bootstrap/init-requests.ts';
 import { describeMemberChange } from '../../../src/server/cluster/members/member-change-plans.ts';
 import type { NodeSettings } from '../../../src/server/config/settings.ts';
-import { isRuntimeReady } from '../../../src/server/node/describe-node.ts';
 import { RunningNode } from '../../../src/server/node/node.ts';
 import type { AuthenticationService, NodeHandlers } from '../../../src/server/runtime/host/listening.ts';
 import type { Logger } from '../../../src/server/runtime/host/logger.ts';
+import { readyStateOf } from '../../../src/server/status/readiness.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import type { MemberChange } from '../../../src/wire/messages/member-change.ts';
 import { memberId } from '../../../src/wire/names/member-id.ts';
@@ -253,7 +253,7 @@ export class SimulatedNode {
         const { connectionCount } = runtime.loop.clients;
         this.peakClientCount = Math.max(this.peakClientCount, connectionCount, sessionCount, leaseCount);
       }
-      if (isReady || !isRuntimeReady(runtime)) return;
+      if (isReady || readyStateOf(runtime) !== 'ready') return;
       isReady = true;
       for (const listener of this.onReady) listener();
     };

@@ -153,7 +153,8 @@ export class ArchiveJob {
 
 async function serveSnapshot(node: SimulatedNode, arrival: IncomingRequest): Promise<MemorySnapshot> {
   await catchUp({ ...arrival, timeoutMs: TIMEOUT_MS });
-  const snapshot = await runtimeOf(node).takeSnapshot(arrival.principal);
+  const { snapshots, machine } = runtimeOf(node);
+  const snapshot = await snapshots.take(machine.appliedIndex, arrival.principal);
   const { manifest } = snapshot;
   try {
     const chunks: Uint8Array[] = [];

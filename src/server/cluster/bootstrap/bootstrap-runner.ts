@@ -6,10 +6,11 @@
 import type { Clock, Millis } from '../../../base/clock.ts';
 import type { PeerLinks } from '../../../transport/index.ts';
 import type {
+  ClusterInitMessage,
   ClusterInitRejection,
   Genesis,
   PeerHello,
-  PeerMessage,
+  PeerMessageOf,
 } from '../../../wire/messages/peer-protocol.ts';
 import type { BootstrapAction, BootstrapInput, BootstrapLocalNode, BootstrapState } from './bootstrap.ts';
 import { bootstrapStep, disconnectedVoters, findExistingClusterMember, NOT_STARTED } from './bootstrap.ts';
@@ -111,13 +112,9 @@ export class BootstrapRunner {
     this.#step({ type: 'linkDown', peer });
   }
 
-  /** Handles a peer's message if it concerns the bootstrap. */
-  receive(from: string, message: PeerMessage): void {
-    const { type } = message;
-    if (type === 'genesis') this.#step({ type, from, genesis: message.genesis });
-    if (type === 'initPoll' || type === 'initResponse' || type === 'initAgreed') {
-      this.#step({ type: 'initMessage', from, message, uptimeMs: this.#uptimeMs });
-    }
+  receive(from: string, message: ClusterInitMessage | PeerMessageOf<'genesis'>): void {
+    if (message.type === 'genesis') this.#step({ type: 'genesis', from, genesis: message.genesis });
+    else this.#step({ type: 'initMessage', from, message, uptimeMs: this.#uptimeMs });
   }
 
   /**

@@ -16,6 +16,7 @@ import type { Raft } from '../../../raft/raft.ts';
 import type { ForkPoint } from '../../../storage/index.ts';
 import type { JoinRequest, LogHistoryMessage, PeerMessage } from '../../../wire/messages/peer-protocol.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
+import type { CurrentRuntime } from '../../runtime/contract/active-runtime.ts';
 import type { HostClock } from '../../runtime/host/node-host.ts';
 import { findForkPoint, isSameTermRun, mustStopAfterFork } from './fork-point.ts';
 
@@ -49,8 +50,7 @@ export interface ForkDetectorOptions {
   readonly clock: Pick<HostClock, 'now'>;
   /** How long a node may still believe in a leader that is gone. */
   readonly staleLeaderMs: Millis;
-  /** Returns the Raft core; null while the log is not open. */
-  readonly raft: () => Pick<Raft, 'lastRun' | 'outline'> | null;
+  readonly current: CurrentRuntime;
   readonly isMember: (name: string) => boolean;
   /** Sends a message on the link to `peer`, even if that peer has another history. */
   readonly send: (peer: MemberId, message: PeerMessage) => void;
@@ -85,6 +85,11 @@ export class ForkDetector {
     this.#options = options;
   }
 
+  /** Null while the log is not open. */
+  get #raft(): Raft | null {
+    return this.#options.current.running?.raft ?? null;
+  }
+
   /** The alarms of this node: one for each node that is known to have another history. */
   get list(): readonly Fork[] {
     const { self, forked } = this.#options;
@@ -101,7 +106,7 @@ export class ForkDetector {
   }
 
   get outline(): LogOutline | null {
-    return this.#options.raft()?.outline(this.#options.clock.now()) ?? null;
+    return this.#raft?.outline(this.#options.clock.now()) ?? null;
   }
 
   /** Logs the alarm of a node that has stopped. */
@@ -129,7 +134,7 @@ export class ForkDetector {
    */
   sendOutlineIfChanged(peer: MemberId): void {
     const link = this.#links.get(peer);
-    const run = this.#options.raft()?.lastRun;
+    const run = this.#raft?.lastRun;
     if (link !== undefined && run !== undefined && link.lastSentRun !== run) this.#sendReport(peer);
   }
 
@@ -146,7 +151,7 @@ export class ForkDetector {
     // This node's own log changes too, so an earlier report is compared again.
     link.isForked = this.#detectFork(link.name, link.received, report !== undefined);
     if (link.isForked && !wasForked) this.#sendReport(peer);
-    if (!link.isForked && report !== undefined && this.#options.raft() !== null) {
+    if (!link.isForked && report !== undefined && this.#raft !== null) {
       this.#alarms.delete(link.name);
     }
     return link.isForked;
@@ -215,7 +220,7 @@ export class ForkDetector {
     const link = this.#links.get(peer);
     const report = this.#historyReport;
     if (link === undefined || report === null) return;
-    link.lastSentRun = this.#options.raft()?.lastRun ?? null;
+    link.lastSentRun = this.#raft?.lastRun ?? null;
     this.#options.send(peer, report);
   }
 
@@ -228,7 +233,7 @@ export class ForkDetector {
       this.#raiseAlarm({ peer, index: report.index, stopped: peer });
       return true;
     }
-    const raft = this.#options.raft();
+    const raft = this.#raft;
     if (raft === null || isSameTermRun(raft.lastRun, report.outline.terms.at(-1))) return false;
     const now = this.#options.clock.now();
     const own = raft.outline(now);

@@ -17,7 +17,6 @@ import type { Cancel, Millis } from '../../../base/clock.ts';
 import type { MemberId } from '../../../raft/contract/types.ts';
 import { isOutOfDescriptors, type LogStore, type PeerWriteCounts } from '../../../storage/index.ts';
 import type { PeerMessage } from '../../../wire/messages/peer-protocol.ts';
-import type { LoopEvent } from '../../runtime/contract/loop-types.ts';
 import type { HostClock } from '../../runtime/host/node-host.ts';
 
 /**
@@ -33,6 +32,7 @@ const SAVE_INTERVAL_MS: Millis = 10_000;
 
 export interface RollbackDetectorOptions {
   readonly clock: HostClock;
+  readonly linked: ReadonlyMap<MemberId, unknown>;
   readonly remembered: PeerWriteCounts;
   readonly save: (remembered: PeerWriteCounts) => Promise<void>;
   readonly send: (peer: MemberId, message: PeerMessage) => void;
@@ -47,7 +47,6 @@ export interface RollbackDetectorOptions {
 export class RollbackDetector {
   readonly #options: RollbackDetectorOptions;
   readonly #remembered: Map<string, number>;
-  readonly #linked = new Set<MemberId>();
   /** The log whose write count is reported; null while no log is open. */
   #log: Pick<LogStore, 'writes'> | null = null;
   /**
@@ -78,7 +77,7 @@ export class RollbackDetector {
   start(): void {
     this.#cancel = this.#options.clock.schedule(REPORT_INTERVAL_MS, () => {
       this.start();
-      for (const peer of this.#linked) this.#sendWriteCount(peer);
+      for (const peer of this.#options.linked.keys()) this.#sendWriteCount(peer);
       const now = this.#options.clock.now();
       if (now < this.#saveAt) return;
       this.#saveAt = now + SAVE_INTERVAL_MS;
@@ -91,6 +90,7 @@ export class RollbackDetector {
     this.#log = log;
     this.#writesAtOpen = log.writes;
     this.#reportedTo.clear();
+    for (const peer of this.#options.linked.keys()) this.#sendWriteCount(peer);
   }
 
   onLogClosed(): void {
@@ -103,40 +103,36 @@ export class RollbackDetector {
     await this.#saving;
   }
 
-  /**
-   * Filters an event before it reaches the node's event loop: removes the Raft messages of a peer that runs
-   * on an older copy of its data directory. When a peer connects, also sends it this node's write count,
-   * ahead of any Raft message.
-   */
-  filterEvent(event: LoopEvent): LoopEvent {
-    if (event.type === 'peerDown') {
-      this.#linked.delete(event.peer);
-      this.#rolledBack.delete(event.peer);
-    } else if (event.type === 'peerUp') {
-      this.#linked.add(event.peer);
-      this.#sendWriteCount(event.peer);
-    } else if (event.type === 'peerMessages') {
-      for (const message of event.messages) this.#receive(event.peer, message);
-      if (this.#rolledBack.has(event.peer)) {
-        return { ...event, messages: event.messages.filter(isSafeAfterRollback) };
-      }
-    }
-    return event;
+  /** Sends the peer this node's write count, ahead of any Raft message. */
+  linkUp(peer: MemberId): void {
+    this.#sendWriteCount(peer);
   }
 
-  #receive(peer: MemberId, message: PeerMessage): void {
-    const remembered = this.#remembered.get(peer) ?? 0;
-    if (message.type === 'durableWrites' && message.writes >= remembered) {
-      if (this.#log === null && this.#rolledBack.has(peer)) return;
-      this.#rolledBack.delete(peer);
-      this.#rememberWriteCount(peer, message.writes);
-    } else if (message.type === 'durableWrites') {
-      this.#rolledBack.add(peer);
-      this.#notifyOfRollback(peer);
-    } else if (message.type === 'rememberedWrites') {
-      const isOlder = this.#log !== null && message.writes > this.#writesAtOpen;
-      if (isOlder) this.#options.onOlderCopy(peer, message.writes);
+  linkDown(peer: MemberId): void {
+    this.#rolledBack.delete(peer);
+  }
+
+  /** Reads the write counts in a frame. Returns its messages, without Raft's if the peer is an older copy. */
+  filter(peer: MemberId, frame: readonly PeerMessage[]): readonly PeerMessage[] {
+    for (const message of frame) {
+      if (message.type === 'durableWrites') this.#onWriteCount(peer, message.writes);
+      else if (message.type === 'rememberedWrites') this.#onRememberedCount(peer, message.writes);
     }
+    return this.#rolledBack.has(peer) ? frame.filter(isSafeAfterRollback) : frame;
+  }
+
+  #onWriteCount(peer: MemberId, writes: number): void {
+    if (writes < (this.#remembered.get(peer) ?? 0)) {
+      this.#rolledBack.add(peer);
+      return this.#notifyOfRollback(peer);
+    }
+    if (this.#log === null && this.#rolledBack.has(peer)) return;
+    this.#rolledBack.delete(peer);
+    this.#rememberWriteCount(peer, writes);
+  }
+
+  #onRememberedCount(peer: MemberId, writes: number): void {
+    if (this.#log !== null && writes > this.#writesAtOpen) this.#options.onOlderCopy(peer, writes);
   }
 
   #rememberWriteCount(peer: MemberId, writes: number): void {

@@ -8,7 +8,7 @@
  *                                     `admitted` once that change is committed
  *   was replaced while it was away    `reject` with MEMBER_REPLACED, based only on a committed membership
  */
-import type { Millis } from '../../../base/clock.ts';
+import type { Clock, Millis } from '../../../base/clock.ts';
 import type { DecisionLogger, EffectiveMembership } from '../../../raft/contract/io.ts';
 import type { MemberRecord, Membership, MembershipAt } from '../../../raft/contract/membership.ts';
 import type { LogIndex, MemberId } from '../../../raft/contract/types.ts';
@@ -63,7 +63,9 @@ import type { SupportedFeatureLevels } from './supported-feature-levels.ts';
 
 export interface MembershipRuntime extends Pick<ActiveRuntime, 'post'> {
   readonly raft: { status(): MembershipContext['status'] };
-  readonly loop: { readonly view: Pick<LeaderView, 'isLeader' | 'linkIdOf'> };
+  readonly loop: Pick<ActiveRuntime['loop'], 'isCaughtUp'> & {
+    readonly view: Pick<LeaderView, 'isLeader' | 'linkIdOf'>;
+  };
 }
 
 type MembershipStore = Pick<NodeDirectory, 'identity' | 'saveMembership'>;
@@ -75,7 +77,7 @@ type MemberLinks = Pick<PeerLinks, 'setMembers'>;
 export interface MembersEffects {
   /** How long the member has not been connected. */
   disconnectedMs(id: MemberId): Millis;
-  readonly isCaughtUp: MembershipContext['isCaughtUp'];
+  readonly clock: Pick<Clock, 'now'>;
   /** The range of feature levels (format and protocol versions) that this node supports. */
   readonly levels: VersionRange;
   /** Called once when a member asks to rejoin with an empty data directory. */
@@ -359,7 +361,7 @@ export class ClusterMembers {
       roster: members.map((id) => memberRecord(id, this.#addressOf(id), this.#zoneOf(id))),
       isUp: (id) => id === status.id || runtime.loop.view.linkIdOf(id) !== null,
       disconnectedMs: (id) => this.#effects.disconnectedMs(id),
-      isCaughtUp: this.#effects.isCaughtUp,
+      isCaughtUp: (id) => runtime.loop.isCaughtUp(id, this.#effects.clock.now()),
       numberOf: (name) => memberNumberOf(name, { clusterId: this.#genesis?.clusterId ?? null }),
     };
   }

@@ -11,7 +11,7 @@
  *
  * Both nodes check the client's permissions. The node that the client has asked writes the audit record.
  */
-import type { Millis } from '../../../base/clock.ts';
+import type { Cancel, Millis } from '../../../base/clock.ts';
 import type { SenderIdentity } from '../../../kv/contract/principal.ts';
 import type { MemberId } from '../../../raft/contract/types.ts';
 import type { Raft } from '../../../raft/raft.ts';
@@ -22,14 +22,21 @@ import {
   type LeaderTask,
   MAX_ROUTE_TEXT_LENGTH,
   type PeerMessage,
+  type PeerMessageOf,
   type RouteCall,
 } from '../../../wire/messages/peer-protocol.ts';
+import type { CurrentRuntime } from '../../runtime/contract/active-runtime.ts';
 import type { LeaderView } from '../../runtime/contract/leader-view.ts';
 import type { HostClock } from '../../runtime/host/node-host.ts';
 import { checkMemberChange, isChangeApplied } from './member-change-plans.ts';
 
 /** The most requests that may be open on one node, including those that followers have forwarded to it. */
 const MAX_OPEN_REQUESTS = 64;
+/**
+ * The longest time between two checks of a waiting request. No event announces its deadline, the end of a
+ * leadership transfer, or a commit that changes no member.
+ */
+const RECHECK_MS = 20;
 
 export interface LeaderRequestRuntime {
   readonly raft: Pick<Raft, 'status' | 'membershipAt'>;
@@ -46,9 +53,8 @@ export interface LeaderTasks {
 }
 
 export interface LeaderRequestDeps extends LeaderTasks {
-  readonly clock: Pick<HostClock, 'now'>;
-  /** Returns null while the Raft core is not running. */
-  runtime(): LeaderRequestRuntime | null;
+  readonly clock: Pick<HostClock, 'now' | 'schedule'>;
+  readonly current: Pick<CurrentRuntime<LeaderRequestRuntime>, 'serving'>;
   /** Begins the change. Returns false if the log has it already. Throws the errors of `planMemberChange`. */
   begin(change: MemberChange): boolean;
   /** Sends the message immediately, or drops it if the peer is not connected. */
@@ -74,8 +80,8 @@ export class LeaderRequests {
   readonly #forwarded = new Map<string, ForwardedRequest>();
   #openCount = 0;
   #isClosed = false;
-  /** Resolves at the next call of `poll`; null while no request waits. */
-  #nextPoll: PromiseWithResolvers<void> | null = null;
+  /** Resolves at the next call of `recheck`; null while no request waits. */
+  #recheck: (PromiseWithResolvers<void> & { readonly cancelTimer: Cancel }) | null = null;
 
   constructor(node: LeaderRequestDeps) {
     this.#node = node;
@@ -126,49 +132,43 @@ export class LeaderRequests {
         if (this.#remainingMs(open) === 0) {
           throw new QuorateError('NO_QUORUM', `no leader accepted ${nounOf(task)} within ${timeoutMs} ms`);
         }
-        await this.#polled();
+        await this.#nextRecheck();
       }
     });
   }
 
-  /** Handles the messages of forwarded requests, and ignores all others. */
-  receive(peer: MemberId, message: PeerMessage): void {
-    if (message.type === 'adminRequest') {
-      const { request, task, principal, credential, timeoutMs } = message;
-      if (task.type === 'report') return;
-      const open = {
-        task,
-        sender: { principal, credential },
-        deadline: this.#node.clock.now() + timeoutMs,
-      };
-      const respond = (result: AdminResult): void =>
-        this.#node.send(peer, { type: 'adminResponse', request, result });
-      if (this.#runtime?.loop.view.isLeader !== true) return respond({ type: 'notLeader' });
-      this.#admit(open, () => this.#lead(open)).then(respond, (error: unknown) =>
-        respond(errorToFailure(error)),
-      );
-    } else if (message.type === 'adminResponse') {
-      const forwarded = this.#forwarded.get(message.request);
-      if (forwarded?.leader === peer) forwarded.result = message.result;
-    }
+  onRequest(peer: MemberId, message: PeerMessageOf<'adminRequest'>, task: LeaderTask): void {
+    const { request, principal, credential, timeoutMs } = message;
+    const open = { task, sender: { principal, credential }, deadline: this.#node.clock.now() + timeoutMs };
+    const respond = (result: AdminResult): void =>
+      this.#node.send(peer, { type: 'adminResponse', request, result });
+    if (this.#runtime?.loop.view.isLeader !== true) return respond({ type: 'notLeader' });
+    this.#admit(open, () => this.#lead(open)).then(respond, (error: unknown) =>
+      respond(errorToFailure(error)),
+    );
   }
 
-  /**
-   * Lets the waiting requests check their progress. Called after each turn of the event loop, and when the
-   * runtime stops. Heartbeats and election timeouts cause turns, so the deadlines need no timer.
-   */
-  poll(): void {
-    this.#nextPoll?.resolve();
-    this.#nextPoll = null;
+  onResponse(peer: MemberId, { request, result }: PeerMessageOf<'adminResponse'>): void {
+    const forwarded = this.#forwarded.get(request);
+    if (forwarded?.leader !== peer) return;
+    forwarded.result = result;
+    this.recheck();
+  }
+
+  /** Lets the waiting requests check their progress, after a change of leader, members, links or runtime. */
+  recheck(): void {
+    this.#recheck?.cancelTimer();
+    this.#recheck?.resolve();
+    this.#recheck = null;
   }
 
   close(): void {
     this.#isClosed = true;
-    this.poll();
+    this.recheck();
   }
 
   get #runtime(): LeaderRequestRuntime | null {
-    return this.#isClosed ? null : this.#node.runtime();
+    return this.#isClosed ? null : this.#node.current.serving;
   }
 
   async #admit<T>(open: OpenRequest, work: () => Promise<T>): Promise<T> {
@@ -192,7 +192,7 @@ export class LeaderRequests {
   async #lead(open: OpenRequest): Promise<AdminResult> {
     const { task, sender } = open;
     if (task.type === 'route') return await this.#handle(task, sender);
-    for (let hasBegun = false; ; await this.#polled()) {
+    for (let hasBegun = false; ; await this.#nextRecheck()) {
       const raft = this.#runtime?.raft;
       if (raft === undefined) return leadershipLost(task, { hasBegun });
       const { role, commitIndex, mayReconfigure } = raft.status();
@@ -229,7 +229,7 @@ export class LeaderRequests {
     try {
       const timeoutMs = this.#remainingMs(open);
       this.#node.send(leader, { type: 'adminRequest', request, task, principal, credential, timeoutMs });
-      for (; forwarded.result === null; await this.#polled()) {
+      for (; forwarded.result === null; await this.#nextRecheck()) {
         if (this.#runtime !== runtime || view.linkIdOf(leader) !== link) {
           return leadershipLost(task, { hasBegun: true });
         }
@@ -246,7 +246,7 @@ export class LeaderRequests {
     };
     if (result.type === 'committed') {
       while (this.#runtime === runtime && isBehind(result.index) && this.#remainingMs(open) > 0) {
-        await this.#polled();
+        await this.#nextRecheck();
       }
     }
     return result;
@@ -256,9 +256,12 @@ export class LeaderRequests {
     return Math.max(0, Math.ceil(deadline - this.#node.clock.now()));
   }
 
-  #polled(): Promise<void> {
-    this.#nextPoll ??= Promise.withResolvers();
-    return this.#nextPoll.promise;
+  #nextRecheck(): Promise<void> {
+    this.#recheck ??= {
+      ...Promise.withResolvers(),
+      cancelTimer: this.#node.clock.schedule(RECHECK_MS, () => this.recheck()),
+    };
+    return this.#recheck.promise;
   }
 }
 

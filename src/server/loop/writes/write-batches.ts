@@ -105,15 +105,6 @@ export interface WriteResponses {
   failed(request: WriteRequest, code: ErrorCode, message: string, outcome: Outcome): void;
 }
 
-export function notLeaderResult(): ForwardResult {
-  return {
-    accepted: false,
-    code: 'NO_QUORUM',
-    message: 'this node is not the leader',
-    outcome: 'not-applied',
-  };
-}
-
 /**
  * Divides proposals into log entries with at least one request each. `maxBytes` limits an entry's size plus a
  * charge for the keys that it affects. A request that may take long to apply is always the last in its entry.

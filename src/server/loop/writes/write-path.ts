@@ -30,7 +30,7 @@ import type { ForwardResult } from '../../../wire/messages/peer-protocol.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import { isExpiry, isRenewal } from '../../../wire/operations/write-priority.ts';
 import type { LeaderView } from '../../runtime/contract/leader-view.ts';
-import type { LoopDeps } from '../../runtime/contract/loop-types.ts';
+import { type LoopDeps, notLeaderResult } from '../../runtime/contract/loop-types.ts';
 import { FairQueue } from '../../scheduling/fair-queue.ts';
 import { IMMEDIATELY, NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
 import type { ClusterClock } from '../leader/cluster-clock.ts';
@@ -245,7 +245,7 @@ export class WritePath {
     const proposals: Proposal[] = [];
     requests.forEach((request, slot) => {
       if ('accepted' in request) return this.#recordForwardResult(inbound, slot, request);
-      if (!this.#view.isLeader) return this.#recordForwardResult(inbound, slot, batches.notLeaderResult());
+      if (!this.#view.isLeader) return this.#recordForwardResult(inbound, slot, notLeaderResult());
       proposals.push(this.#longWrites.toProposal({ type: 'peer', batch: inbound, slot }, request));
     });
     // The leader reports the positions of a batch in one message, so its writes must enter the log together.
@@ -438,7 +438,7 @@ export class WritePath {
         this.route(proposal.origin.request);
       }
     } else if (proposal.origin.type === 'peer') {
-      this.#recordForwardResult(proposal.origin.batch, proposal.origin.slot, batches.notLeaderResult());
+      this.#recordForwardResult(proposal.origin.batch, proposal.origin.slot, notLeaderResult());
     } else {
       proposal.origin.onAppended(null);
     }

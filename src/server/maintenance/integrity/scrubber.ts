@@ -9,7 +9,7 @@
  *
  * A snapshot cannot replace a corrupt entry that is not applied yet. The next pass, which starts early after
  * any corruption, finds that entry again. If the node restarts before the log is replaced, the node finds the
- * log incomplete and rejoins the cluster with an empty data directory (runtime-lifecycle.ts).
+ * log incomplete and rejoins the cluster with an empty data directory (runtime-loader.ts).
  */
 
 import type { NodeStatus } from '../../../admin/status.ts';

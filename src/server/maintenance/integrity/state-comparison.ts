@@ -12,7 +12,7 @@
  */
 import { STATE_DIGEST_FORMAT } from '../../../kv/index.ts';
 import type { LogIndex, LogPosition, MemberId } from '../../../raft/contract/types.ts';
-import type { PeerMessage } from '../../../wire/messages/peer-protocol.ts';
+import type { PeerMessage, PeerMessageOf } from '../../../wire/messages/peer-protocol.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 
 /**
@@ -26,10 +26,11 @@ const MAX_DIGESTS = 32;
  */
 const MAX_DIGEST_LAG = 5;
 
-type DigestReport = Pick<Extract<PeerMessage, { type: 'stateDigest' }>, 'at' | 'digest'>;
+type DigestReport = Pick<PeerMessageOf<'stateDigest'>, 'at' | 'digest'>;
 
-export interface ComparisonOptions {
+interface ComparisonOptions {
   readonly self: MemberId;
+  readonly linked: ReadonlyMap<MemberId, unknown>;
   readonly voters: () => readonly MemberId[];
   readonly send: (peer: MemberId, message: PeerMessage) => void;
   /**
@@ -44,7 +45,6 @@ export class StateComparison {
   readonly #options: ComparisonOptions;
   /** The recent state digests of each voter, including this node; oldest first. */
   readonly #reports = new Map<MemberId, DigestReport[]>();
-  readonly #linked = new Set<MemberId>();
   /** Peers whose wrong state has been logged since they last connected, so that it is logged only once. */
   readonly #wrong = new Set<MemberId>();
   #agreedIndex: LogIndex = 0;
@@ -76,13 +76,8 @@ export class StateComparison {
     return own.some(({ at }) => at.index > this.#agreedIndex && this.#groupByDigest(at.index).length > 1);
   }
 
-  peerUp(peer: MemberId): void {
-    this.#linked.add(peer);
-  }
-
   /** Forgets the peer's digests, because it may have a different state when it reconnects. */
   peerDown(peer: MemberId): void {
-    this.#linked.delete(peer);
     this.#reports.delete(peer);
     this.#wrong.delete(peer);
   }
@@ -96,7 +91,7 @@ export class StateComparison {
 
   /** Sends the digest of this node's state at the entry `at` to the peers, and compares it with theirs. */
   publishDigest(at: LogPosition, digest: string): void {
-    const { self, send } = this.#options;
+    const { self, linked, send } = this.#options;
     const { index, term } = at;
     const message = {
       type: 'stateDigest',
@@ -104,14 +99,14 @@ export class StateComparison {
       at: { index, term },
       digest,
     } as const;
-    for (const peer of this.#linked) send(peer, message);
+    for (const peer of linked.keys()) send(peer, message);
     const reports = this.#storeDigest(self, message);
     const old = reports.at(-1 - MAX_DIGEST_LAG);
     if (old !== undefined) this.#compare(old.at.index, true);
     this.#compare(index, false);
   }
 
-  receive(peer: MemberId, message: Extract<PeerMessage, { type: 'stateDigest' }>): void {
+  receive(peer: MemberId, message: PeerMessageOf<'stateDigest'>): void {
     if (message.format !== STATE_DIGEST_FORMAT || !this.#options.voters().includes(peer)) return;
     this.#storeDigest(peer, message);
     this.#compare(message.at.index, false);
@@ -130,7 +125,7 @@ export class StateComparison {
    * missing digests is over, so a mismatch is reported even if no state has a majority.
    */
   #compare(index: LogIndex, isLate: boolean): void {
-    const { self, onDiverged } = this.#options;
+    const { self, linked, onDiverged } = this.#options;
     const voters = this.#options.voters();
     const states = this.#groupByDigest(index);
     const own = states.find((ids) => ids.includes(self));
@@ -138,7 +133,7 @@ export class StateComparison {
     if (own === undefined) return;
     if (majority === undefined) {
       const missing = voters.filter((id) => id !== self && !states.some((ids) => ids.includes(id)));
-      const isOver = isLate || !missing.some((id) => this.#linked.has(id));
+      const isOver = isLate || !missing.some((id) => linked.has(id));
       if (states.length > 1 && isOver) this.#reportNoMajority(index, states);
     } else if (majority === own) {
       this.#agreedIndex = Math.max(this.#agreedIndex, index);

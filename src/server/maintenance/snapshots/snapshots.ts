@@ -6,8 +6,9 @@ import type { Millis } from '../../../base/clock.ts';
 import type { Principal } from '../../../kv/contract/principal.ts';
 import type { LogIndex, MemberId } from '../../../raft/contract/types.ts';
 import { QuorateError } from '../../../wire/errors.ts';
-import type { PeerMessage, SnapshotManifest } from '../../../wire/messages/peer-protocol.ts';
+import type { PeerMessage, PeerMessageOf, SnapshotManifest } from '../../../wire/messages/peer-protocol.ts';
 import { IMMEDIATELY, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
+import type { StateComparison } from '../integrity/state-comparison.ts';
 import { type AppliedLogState, type AppliedLogTotals, type BuilderDeps, SnapshotBuilder } from './builder.ts';
 import { type FetcherOptions, SnapshotFetcher } from './fetcher.ts';
 import { ArchiverPins, maxPinnedLogBytes } from './log-pins.ts';
@@ -28,21 +29,7 @@ export interface SnapshotsOptions
   /** Returns the position, term and membership of the state as it is now. */
   readonly appliedState: () => AppliedLogState;
   readonly installer: FetcherOptions['installer'];
-  /**
-   * Returns true if another node's state differs from this node's, and no majority shows which state is
-   * right.
-   */
-  readonly isUnconfirmed: () => boolean;
-  /**
-   * Returns true from such a mismatch until a majority confirms this node's state, even if the peer
-   * disconnects.
-   */
-  readonly hasUnresolvedMismatch: () => boolean;
-  /**
-   * Returns the last log index at which a comparison of state hashes showed that a majority agrees with this
-   * node.
-   */
-  readonly agreedIndex: () => LogIndex;
+  readonly comparison: Pick<StateComparison, 'isUnconfirmed' | 'undecided' | 'agreedIndex'>;
 }
 
 export interface SnapshotsEffects {
@@ -85,6 +72,7 @@ export class Snapshots {
   #replacesLog = false;
 
   constructor(options: SnapshotsOptions, effects: SnapshotsEffects) {
+    const { comparison } = options;
     this.#options = options;
     this.#send = effects.send.bind(effects);
     this.#reclaimAt = options.clock.now() + SHRINK_CHECK_INTERVAL_MS;
@@ -93,7 +81,7 @@ export class Snapshots {
     // While the nodes' states differ and this node's may be the wrong one, send only snapshots that a
     // majority has confirmed. Otherwise a wrong state could spread to a majority.
     const isTrusted = ({ last }: SnapshotManifest): boolean =>
-      !options.isUnconfirmed() || last.index <= options.agreedIndex();
+      !comparison.isUnconfirmed || last.index <= comparison.agreedIndex;
     this.#source = new SnapshotSource({ ...options, ...effects, isTrusted });
     this.#onDemand = new OnDemandSnapshots(options.store);
     this.#retention = new SnapshotRetention({
@@ -117,7 +105,7 @@ export class Snapshots {
       this.#archiverPins.onSnapshotCreated(manifest.last.index, options.appliedBytes());
       this.#onDemand.made(manifest);
       this.#source.onSnapshotCreated();
-      this.#retention.prune(options.agreedIndex(), (index) => this.#source.pinnedByFollowers(index));
+      this.#retention.prune(comparison.agreedIndex, (index) => this.#source.pinnedByFollowers(index));
       if (this.#replacesLog) this.#retention.discardCorruptLog();
       this.#replacesLog = false;
       effects.made(manifest);
@@ -162,9 +150,9 @@ export class Snapshots {
 
   /** Deletes what is no longer pinned, and has the snapshots replaced if the state has shrunk. */
   #reclaimSpace(): void {
-    const { store, clock, isUnconfirmed, hasUnresolvedMismatch } = this.#options;
+    const { store, clock, comparison } = this.#options;
     this.#reclaimAt = clock.now() + SHRINK_CHECK_INTERVAL_MS;
-    if (isUnconfirmed() || hasUnresolvedMismatch()) return;
+    if (comparison.isUnconfirmed || comparison.undecided !== null) return;
     this.#builder.checkForShrinking();
     // A download can reuse the files of a corrupt or partly fetched snapshot.
     if (store.manifests.length === 0 || store.hasLostSnapshot || store.unfinished.length > 0) return;
@@ -180,7 +168,7 @@ export class Snapshots {
    * be made.
    */
   async take(through: LogIndex, principal: Principal): Promise<PinnedSnapshot> {
-    if (this.#options.isUnconfirmed()) {
+    if (this.#options.comparison.isUnconfirmed) {
       const message = "this node's state diverges from a peer's, and neither has a majority";
       throw new QuorateError('CORRUPT', message);
     }
@@ -244,22 +232,22 @@ export class Snapshots {
     this.#source.peerDown(peer);
   }
 
-  /** Handles the peer's messages about snapshots, and ignores all others. */
-  receive(peer: MemberId, messages: readonly PeerMessage[]): void {
+  receive(
+    peer: MemberId,
+    message: PeerMessageOf<'snapshotRequest' | 'snapshot' | 'partRequest' | 'part'>,
+  ): void {
     if (this.#halted) return;
-    for (const message of messages) {
-      if (this.#isDistrusted && message.type === 'snapshotRequest') {
-        this.#send(peer, { type: 'snapshot', manifest: null });
-      } else if (message.type === 'snapshotRequest') {
+    switch (message.type) {
+      case 'snapshotRequest':
+        if (this.#isDistrusted) return this.#send(peer, { type: 'snapshot', manifest: null });
         this.#source.onSnapshotRequest(peer, message.partialIds, message.minIndex);
-        this.#timer.runBy(IMMEDIATELY);
-      } else if (message.type === 'partRequest') {
-        this.#source.onPartRequest(peer, message.id, message.part);
-      } else if (message.type === 'snapshot') {
-        this.#fetcher.onManifest(peer, message.manifest);
-      } else if (message.type === 'part') {
-        this.#fetcher.onPart(peer, message.id, message.part, message.bytes);
-      }
+        return this.#timer.runBy(IMMEDIATELY);
+      case 'partRequest':
+        return this.#source.onPartRequest(peer, message.id, message.part);
+      case 'snapshot':
+        return this.#fetcher.onManifest(peer, message.manifest);
+      case 'part':
+        return this.#fetcher.onPart(peer, message.id, message.part, message.bytes);
     }
   }
 

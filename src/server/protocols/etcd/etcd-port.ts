@@ -19,7 +19,8 @@ import type { Authenticator } from '../../access/authentication/authenticator.ts
 import type { NodeAdmin } from '../../admin/node-admin.ts';
 import { hashToUint64, type MemberNumberInputs } from '../../cluster/members/member-numbers.ts';
 import type { ClientMemory } from '../../loop/clients/client-memory.ts';
-import type { ActiveRuntime } from '../../runtime/contract/active-runtime.ts';
+import type { CurrentRuntime } from '../../runtime/contract/active-runtime.ts';
+import type { ReadyState } from '../../runtime/contract/loop-types.ts';
 import type { AuthenticateCall, Caller, LoginClient } from '../../runtime/host/listening.ts';
 import type { HostClock } from '../../runtime/host/node-host.ts';
 import { type GrpcTraffic, MethodMetrics } from '../../runtime/metrics/grpc-metrics.ts';
@@ -37,12 +38,7 @@ export interface EtcdPortDeps {
   /** Returns undefined while the node does not know its members. */
   readonly numbering: () => MemberNumberInputs | undefined;
   readonly connect: OpenConnection;
-  /** Returns null while the node does not serve. */
-  readonly runtime: () => ActiveRuntime | null;
-  readonly leaderState: () => LeaderState;
-  readonly isReady: () => boolean;
-  /** Like `isReady`, but also true while committed entries wait to be applied. */
-  readonly isServing: () => boolean;
+  readonly current: CurrentRuntime;
   readonly watchProgressMs: number;
   readonly admin: NodeAdmin;
   readonly authenticator: Authenticator;
@@ -65,6 +61,8 @@ const GRPC_CODES_BY_STATUS: ReadonlyMap<number, EtcdError['code']> = new Map([
   [503, GRPC.UNAVAILABLE],
 ]);
 
+type Health = 'serving' | 'not serving' | 'stopping';
+
 export class EtcdPort implements EtcdAdapterDeps {
   readonly leader = new LeaderPresence();
   readonly clock: EtcdAdapterDeps['clock'];
@@ -79,8 +77,7 @@ export class EtcdPort implements EtcdAdapterDeps {
   /** New gRPC connections wait while the port is `starting`, and are closed from the goodbye on. */
   #phase: 'starting' | 'open' | 'draining' | 'closed' = 'starting';
   #term = 0;
-  /** Kept up to date only while there are listeners. */
-  #health: 'serving' | 'not serving' | 'stopping' = 'not serving';
+  #health: Health = 'not serving';
   readonly #healthListeners = new Set<() => void>();
   /** The ids for the header of every response. They change if the node joins anew, or after a recovery. */
   #identity: {
@@ -96,16 +93,28 @@ export class EtcdPort implements EtcdAdapterDeps {
   }
 
   /**
-   * Follows the state of the node. Call it at the end of each turn, and when the runtime has stopped. The
-   * port opens when the node is ready, or has waited in vain for a leader: it then serves serializable reads
-   * and its status.
+   * The port opens when the node is ready, or has waited in vain for a leader: it then serves serializable
+   * reads and its status.
    */
-  followNode(): void {
-    const leader = this.#deps.leaderState();
+  onLeadershipChanged(leader: LeaderState): void {
     this.leader.update(leader);
-    this.#updateHealth();
-    if (this.#phase === 'open' && leader === 'no state') this.#phase = 'starting';
-    if (this.#phase !== 'starting' || (leader !== 'lost' && !this.#deps.isReady())) return;
+    if (leader === 'lost') this.#open();
+  }
+
+  onReadinessChanged(state: ReadyState): void {
+    this.#setHealth(state === 'unready' ? 'not serving' : 'serving');
+    if (state === 'ready') this.#open();
+  }
+
+  /** Called when the node has no runtime that serves. */
+  onInterrupted(): void {
+    this.leader.update('no state');
+    this.#setHealth('not serving');
+    if (this.#phase === 'open') this.#phase = 'starting';
+  }
+
+  #open(): void {
+    if (this.#phase !== 'starting') return;
     this.#phase = 'open';
     this.#waiting.serveAll();
   }
@@ -115,7 +124,6 @@ export class EtcdPort implements EtcdAdapterDeps {
     const wake = (): void => changed.resolve();
     signal.addEventListener('abort', wake);
     this.#healthListeners.add(wake);
-    this.#updateHealth();
     try {
       while (!signal.aborted) {
         const health = this.#health;
@@ -129,10 +137,8 @@ export class EtcdPort implements EtcdAdapterDeps {
     }
   }
 
-  #updateHealth(): void {
-    if (this.#healthListeners.size === 0) return;
-    const health = this.#isStopping ? 'stopping' : this.#deps.isServing() ? 'serving' : 'not serving';
-    if (health === this.#health) return;
+  #setHealth(health: Health): void {
+    if (health === this.#health || this.#health === 'stopping') return;
     this.#health = health;
     for (const wake of this.#healthListeners) wake();
   }
@@ -222,12 +228,12 @@ export class EtcdPort implements EtcdAdapterDeps {
   }
 
   term(): number {
-    this.#term = Math.max(this.#term, this.#deps.runtime()?.loop.view.term ?? 0);
+    this.#term = Math.max(this.#term, this.#deps.current.serving?.loop.view.term ?? 0);
     return this.#term;
   }
 
   revision(): number {
-    return this.#deps.runtime()?.machine.revision ?? 0;
+    return this.#deps.current.serving?.machine.revision ?? 0;
   }
 
   get watchProgressMs(): number {
@@ -264,7 +270,7 @@ export class EtcdPort implements EtcdAdapterDeps {
   /** Tells etcd clients to use other nodes (HTTP/2 GOAWAY). Calls in progress are still served. */
   sayGoodbye(): void {
     this.#phase = 'draining';
-    this.#updateHealth();
+    this.#setHealth('stopping');
     this.#waiting.closeAll();
     this.#adapter?.sendGoaway();
   }
@@ -272,7 +278,7 @@ export class EtcdPort implements EtcdAdapterDeps {
   /** Resolves when all connections are closed. */
   async close(): Promise<void> {
     this.#phase = 'closed';
-    this.#updateHealth();
+    this.#setHealth('stopping');
     this.#waiting.closeAll();
     this.leader.update('no state');
     const adapter = this.#adapter;

@@ -14,7 +14,12 @@ import type { DecisionLogger, EffectiveMembership, LogFetch, LogWrite } from '..
 import type { Membership } from '../../../raft/contract/membership.ts';
 import type { LogIndex, LogPosition, MemberId, Term, WriteSeq } from '../../../raft/contract/types.ts';
 import type { ReceivedMessage } from '../../../wire/messages/client-protocol.ts';
-import type { PeerMessage, StorageResourceKind } from '../../../wire/messages/peer-protocol.ts';
+import type {
+  ForwardResult,
+  PeerMessage,
+  PeerMessageOf,
+  StorageResourceKind,
+} from '../../../wire/messages/peer-protocol.ts';
 import type { NodeLimits } from '../../config/settings.ts';
 import type { Scheduler } from '../../scheduling/scheduler.ts';
 import type { LoopAudit } from '../host/audit.ts';
@@ -25,6 +30,11 @@ import type { NodeMetrics } from '../metrics/node-metrics.ts';
  * Identifies a client connection. Ids are assigned outside of the loop, and never reused within one process.
  */
 export type ConnectionId = number;
+
+/** The messages of peers that the loop owns (cluster/peer-router.ts). */
+export type LoopMessage = PeerMessageOf<
+  'raft' | 'arriving' | 'forward' | 'forwarded' | 'readIndex' | 'readIndexResponse' | 'space'
+>;
 
 export type LoopEvent =
   | {
@@ -55,7 +65,7 @@ export type LoopEvent =
    * this node dropped the connection, and the peer may well be running.
    */
   | { readonly type: 'peerDown'; readonly peer: MemberId; readonly closed: boolean }
-  | { readonly type: 'peerMessages'; readonly peer: MemberId; readonly messages: readonly PeerMessage[] }
+  | { readonly type: 'peerMessages'; readonly peer: MemberId; readonly messages: readonly LoopMessage[] }
   /**
    * The loop runs `forMs` later than it should. Precedes all other events after a pause
    * (loop/pause-detector.ts).
@@ -69,7 +79,7 @@ export type LoopEvent =
   | { readonly type: 'space'; readonly of: StorageResourceKind; readonly isLow: boolean }
   /** Proposes a new membership (members/membership-plans.ts). Ignored if this node no longer leads. */
   | { readonly type: 'reconfigure'; readonly membership: Membership }
-  /** Shuts the loop down: it transfers leadership, responds to open requests, and then calls `stopped`. */
+  /** Shuts the loop down: it transfers leadership, responds to open requests, and then reports `stopped`. */
   | { readonly type: 'stop' }
   /** Transfers leadership to another node. Fails if that node cannot take over immediately. */
   | ({ readonly type: 'transfer' } & TransferRequest)
@@ -79,6 +89,22 @@ export type LoopEvent =
   | { readonly type: 'responseMemoryFreed' }
   /** If this node is the leader, it transfers leadership to any other node as soon as possible. */
   | { readonly type: 'transferToAny' };
+
+/** What the loop reports at the end of a turn, before the responses of that turn are sent. */
+export type LoopChange =
+  /** The access rules (`NodeLoop.access`) have changed, or are known for the first time. */
+  | { readonly type: 'access' }
+  /** The term, the leader or this node's role has changed, or requests have stopped waiting for a leader. */
+  | { readonly type: 'leadership'; readonly leader: LeaderKnowledge }
+  | { readonly type: 'readiness'; readonly state: ReadyState }
+  /** The graceful shutdown has finished. */
+  | { readonly type: 'stopped' };
+
+/** `awaited`: there is no leader, and requests wait for one. `lost`: they no longer wait (no-leader-timeout.ts). */
+export type LeaderKnowledge = 'known' | 'awaited' | 'lost';
+
+/** `applying`: the node would be ready if it had applied all committed entries (status/readiness.ts). */
+export type ReadyState = 'unready' | 'applying' | 'ready';
 
 /** Accounts for the memory of responses that clients have not read yet (client-memory.ts). */
 export interface ResponseMemory {
@@ -91,7 +117,7 @@ export interface ResponseMemory {
   reserve(bytes: number): void;
 }
 
-/** How a runtime acts on the other nodes. The node creates it, and each layer hands it down unchanged. */
+/** How a runtime acts on the other nodes. `cluster/peers.ts` implements it. */
 export interface PeerEffects {
   send(peer: MemberId, message: PeerMessage): void;
   /**
@@ -104,7 +130,7 @@ export interface PeerEffects {
   timeOfDay(now: Millis, membership: Membership): TimeOfDayBounds | null;
 }
 
-/** How a runtime acts on its clients. The node creates it, and each layer hands it down unchanged. */
+/** How a runtime acts on its clients. */
 export interface ClientEffects {
   send(connection: ConnectionId, message: ApiResponse): void;
   /** Closes a connection after its queued messages have been sent. */
@@ -120,13 +146,15 @@ export interface LoopDeps {
   readonly peers: PeerEffects;
   readonly clients: ClientEffects;
   readonly scheduler: Scheduler;
+  readonly report: (change: LoopChange) => void;
   persist(write: LogWrite): void;
   fetch(fetch: LogFetch): void;
   /**
    * The leader has compacted entries that this node lacks, so the node needs a snapshot. Called repeatedly.
    */
   needsSnapshot(leader: MemberId): void;
-  stopped(): void;
+  /** Whether `needsSnapshot` was called recently. */
+  isFetchingSnapshot(): boolean;
   /** Returns the free disk space above the reserve; Infinity if it is unknown. */
   usableDiskBytes(): number;
   /**
@@ -220,4 +248,14 @@ export interface NodeIdentity {
   readonly originalClusters?: readonly string[] | undefined;
   /** This node's address for clients, as `host:port`. */
   readonly client: string;
+}
+
+/** The result of a forwarded write on a node that cannot propose it. */
+export function notLeaderResult(): ForwardResult {
+  return {
+    accepted: false,
+    code: 'NO_QUORUM',
+    message: 'this node is not the leader',
+    outcome: 'not-applied',
+  };
 }

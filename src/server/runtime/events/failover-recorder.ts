@@ -20,6 +20,7 @@ import type { Term } from '../../../raft/contract/types.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import type { RaftStatus } from '../../../raft/status.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
+import { knownClusterTimeOf } from '../contract/active-runtime.ts';
 import type { LeaderView } from '../contract/leader-view.ts';
 import { parseEventDetails, writeToEventLog } from '../events/event-log.ts';
 import type { Logger } from '../host/logger.ts';
@@ -44,7 +45,8 @@ const CLOCK_DRIFT = 0.001;
 export type FailoverRecord = Readonly<Omit<ReportedFailover, 'at'>>;
 
 export interface ObservedRuntime {
-  readonly raft: Pick<Raft, 'clusterTimeMs' | 'commitIndex' | 'termsThrough'> & {
+  readonly isServing: boolean;
+  readonly raft: Pick<Raft, 'clusterTimeMs' | 'commitIndex' | 'termsThrough' | 'leaderHeardAt'> & {
     status(): Pick<RaftStatus, 'base'>;
   };
   readonly machine: Pick<StateMachine, 'clusterTimeMs' | 'eventLog'>;
@@ -57,7 +59,6 @@ export interface FailoverRecorderDeps {
   readonly wallNow: () => number;
   readonly log: Logger;
   readonly client: KvClient;
-  readonly runtime: () => ObservedRuntime | null;
 }
 
 /** A moment at which this node knew a leader. */
@@ -93,8 +94,8 @@ export class FailoverRecorder {
     this.#node = node;
   }
 
-  /** Called after every turn of the node's event loop. */
-  turn(runtime: ObservedRuntime): void {
+  /** Called on each change of leadership, and periodically in between. */
+  observe(runtime: ObservedRuntime): void {
     const now = this.#node.clock.now();
     const seen = observationOf(runtime, now);
     if (seen === null) {
@@ -104,8 +105,8 @@ export class FailoverRecorder {
     const isUninterrupted = this.#followService(runtime, seen);
     if (now < this.#idleUntil) return;
     const [outage] = this.#unstored;
-    if (!isUninterrupted) this.#begin(() => this.#measure(seen));
-    else if (outage !== undefined) this.#begin(() => this.#store(outage));
+    if (!isUninterrupted) this.#begin(() => this.#measure(runtime, seen));
+    else if (outage !== undefined) this.#begin(() => this.#store(runtime, outage));
   }
 
   /** Updates the last sign of service. Returns false instead if an outage may lie between it and `seen`. */
@@ -121,7 +122,8 @@ export class FailoverRecorder {
     } else if (this.#lostAt !== null || outageBetween(served, seen) > TOLERANCE_MS) {
       return false;
     }
-    this.#served = seen;
+    // A follower's cluster time is that of the last append, which may be the leader's last sign of life.
+    this.#served = view.isLeader ? seen : { ...seen, at: raft.leaderHeardAt };
     this.#lostAt = null;
     return true;
   }
@@ -145,13 +147,12 @@ export class FailoverRecorder {
   }
 
   /** Waits until a leader serves, and measures the outage. If that fails, the outage goes on. */
-  async #measure(elected: Observation): Promise<Millis> {
+  async #measure(runtime: ObservedRuntime, elected: Observation): Promise<Millis> {
     const { clock, client, wallNow } = this.#node;
     const query = { type: 'get', keys: [] } as const;
     await client.read({ timeoutMs: TIMEOUT_MS, level: 'linearizable', minRevision: 0, query });
-    const runtime = this.#node.runtime();
-    const seen = runtime === null ? null : observationOf(runtime, clock.now());
-    if (runtime === null || seen === null) return 0;
+    const seen = runtime.isServing ? observationOf(runtime, clock.now()) : null;
+    if (seen === null) return 0;
     const { isLeader } = runtime.loop.view;
     const served = this.#served;
     // A leader's cluster time runs from its election, which is before it serves.
@@ -170,10 +171,10 @@ export class FailoverRecorder {
     return isLeader ? 0 : RETRY_MS;
   }
 
-  async #store(outage: UnstoredOutage): Promise<Millis> {
+  async #store({ machine }: ObservedRuntime, outage: UnstoredOutage): Promise<Millis> {
     const { client, log } = this.#node;
     const { atMs, details } = outage;
-    const records = this.#node.runtime()?.machine.eventLog.failover.map(parseEventDetails) ?? [];
+    const records = machine.eventLog.failover.map(parseEventDetails);
     try {
       if (isMissingFrom(records, outage)) {
         await writeToEventLog(client, { kind: 'failover', atMs, details }, TIMEOUT_MS);
@@ -188,10 +189,10 @@ export class FailoverRecorder {
   }
 }
 
-function observationOf({ raft, machine, loop }: ObservedRuntime, at: Millis): Observation | null {
-  const { leader, term } = loop.view;
+function observationOf(runtime: ObservedRuntime, at: Millis): Observation | null {
+  const { leader, term } = runtime.loop.view;
   if (leader === null) return null;
-  return { leader, term, at, clusterTimeMs: Math.max(raft.clusterTimeMs, machine.clusterTimeMs) };
+  return { leader, term, at, clusterTimeMs: knownClusterTimeOf(runtime) };
 }
 
 /**

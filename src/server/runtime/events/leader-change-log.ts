@@ -48,10 +48,7 @@ export class LeaderChangeLog {
     return this.#changes.map(({ change, at }) => ({ ...change, msAgo: now - at }));
   }
 
-  /**
-   * Logs changes of leadership; called after every event-loop turn. The first leader is not logged here,
-   * because the node's `ready` log line names it.
-   */
+  /** Logs a change of leadership. The first leader is not logged, because the `ready` line names it. */
   logLeaderChange(view: LeaderView, log: Logger, now: Millis): void {
     const { term } = view;
     this.#beganAt ??= now;
@@ -78,7 +75,7 @@ export class LeaderChangeLog {
 
   #logMissingLeader({ self, term, isTransfer }: LeaderView, log: Logger, now: Millis): void {
     const last = this.#lastLeader;
-    if (last === null) return this.#warnIfNoFirstLeader(log, now - (this.#beganAt ?? now));
+    if (last === null) return;
     // A transfer into a later term than the next is that of a leader that this node has not known.
     const isHandingOver = isTransfer && term === last.term + 1;
     if (this.#lostAt !== null && (!this.#isTransfer || isHandingOver)) return;
@@ -94,8 +91,9 @@ export class LeaderChangeLog {
     );
   }
 
-  #warnIfNoFirstLeader(log: Logger, sinceMs: Millis): void {
-    if (this.#hasWarned || sinceMs < FIRST_LEADER_MS) return;
+  warnIfNoFirstLeader(log: Logger, now: Millis): void {
+    const sinceMs = now - (this.#beganAt ?? now);
+    if (this.#lastLeader !== null || this.#hasWarned || sinceMs < FIRST_LEADER_MS) return;
     this.#hasWarned = true;
     log.warn({ sinceMs: Math.round(sinceMs) }, NO_LEADER_MESSAGE);
   }

@@ -9,6 +9,7 @@ import type { LinkWarning } from '../../../transport/index.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import type { NodeSettings } from '../../config/settings.ts';
 import type { ActiveRuntime } from '../contract/active-runtime.ts';
+import type { LeaderView } from '../contract/leader-view.ts';
 import type { Logger } from '../host/logger.ts';
 import type { HostClock } from '../host/node-host.ts';
 import { BUCKETS_MS } from '../metrics/histogram.ts';
@@ -17,9 +18,6 @@ import { ConsoleOrigins } from './console-origins.ts';
 import { LeaderChangeLog } from './leader-change-log.ts';
 import { NodeEvents } from './node-events.ts';
 import { RequestLoad } from './request-load.ts';
-
-/** How often the runtime is examined for incidents. A busy loop has thousands of turns a second. */
-const SAMPLE_MS = 100;
 
 export class RecentEvents {
   /** The node's logger, which also stores events. */
@@ -32,7 +30,7 @@ export class RecentEvents {
   readonly #load = new RequestLoad();
   readonly #clock: HostClock;
   readonly #startedAt: Millis;
-  #sampled = { at: -Infinity, overloads: 0, corruptions: 0 };
+  #sampled = { overloads: 0, corruptions: 0 };
   /** The value of `NodeMetrics.clusterTimePausedMs` up to which incidents have been recorded. */
   #recordedPauseMs = 0;
   #ledTerm: Term | null = null;
@@ -58,8 +56,7 @@ export class RecentEvents {
     this.log.info({ event: 'link-up', peer }, 'link up');
   }
 
-  logReady(runtime: Pick<ActiveRuntime, 'loop'> | null): void {
-    const { leader = null, term } = runtime?.loop.view ?? {};
+  logReady({ leader, term }: LeaderView): void {
     this.log.info({ event: 'ready', leader: leader === null ? null : nodeNameOf(leader), term }, 'ready');
   }
 
@@ -67,20 +64,21 @@ export class RecentEvents {
     this.links.record(warning, this.log, this.#clock.now());
   }
 
-  /** Samples the load and logs leader changes. Called after every event-loop turn. */
-  turn(runtime: Pick<ActiveRuntime, 'loop' | 'machine' | 'meters' | 'raft'>): void {
-    const { loop, meters } = runtime;
+  onLeadershipChanged(view: LeaderView): void {
     const now = this.#clock.now();
-    this.#load.sampleIfDue(meters, now - this.#startedAt);
-    this.leaders.logLeaderChange(loop.view, this.log, now);
-    if (loop.view.leader !== null && loop.view.term !== this.#ledTerm) {
-      if (this.#ledTerm !== null) this.incidents.record('leader-change', now);
-      this.#ledTerm = loop.view.term;
-    }
-    if (now - this.#sampled.at >= SAMPLE_MS) {
-      this.#sampleIncidents(runtime, now);
-      this.#sampleExpiryDelays(runtime, now);
-    }
+    this.leaders.logLeaderChange(view, this.log, now);
+    if (view.leader === null || view.term === this.#ledTerm) return;
+    if (this.#ledTerm !== null) this.incidents.record('leader-change', now);
+    this.#ledTerm = view.term;
+  }
+
+  /** Measures the load, and examines the runtime for incidents. */
+  sample(runtime: ActiveRuntime): void {
+    const now = this.#clock.now();
+    this.#load.sampleIfDue(runtime.meters, now - this.#startedAt);
+    this.leaders.warnIfNoFirstLeader(this.log, now);
+    this.#sampleIncidents(runtime, now);
+    this.#sampleExpiryDelays(runtime, now);
   }
 
   #sampleExpiryDelays({ machine, meters }: Pick<ActiveRuntime, 'machine' | 'meters'>, now: Millis): void {
@@ -106,7 +104,7 @@ export class RecentEvents {
     const corruptions = this.problems.get('CORRUPT') ?? 0;
     if (overloads > this.#sampled.overloads) incidents.recordSecond('overload', now);
     if (corruptions > this.#sampled.corruptions) incidents.record('repair', now);
-    this.#sampled = { at: now, overloads, corruptions };
+    this.#sampled = { overloads, corruptions };
     incidents.recordSecond('slow-commit', now, { lastedMs: raft.commitWaitMs(now) ?? 0 });
     const leader = loop.view.reachableLeader;
     if (leader !== null && raft.timeoutMultiplier(now) === MAX_TIMEOUT_MULTIPLIER) {

@@ -5,10 +5,6 @@ import type { Millis } from '../../../base/clock.ts';
 import type { Histogram } from '../metrics/histogram.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 
-/**
- * The sampling interval. Sampling needs no timer, because the node's event loop runs at least once per
- * heartbeat.
- */
 const SAMPLE_MS = 1_000;
 /**
  * The number of samples that are kept: the five minutes that the console shows, plus a margin. Seconds
@@ -23,10 +19,7 @@ export class RequestLoad {
   #sampledAt: Millis = 0;
   #totals = NO_REQUESTS;
 
-  /**
-   * Takes a sample if a second has passed since the last one. Called after every event-loop turn, so it must
-   * return quickly when no sample is due.
-   */
+  /** Takes a sample if a second has passed since the last one. */
   sampleIfDue(meters: NodeMetrics, uptimeMs: Millis): void {
     const forMs = uptimeMs - this.#sampledAt;
     if (forMs < SAMPLE_MS) return;

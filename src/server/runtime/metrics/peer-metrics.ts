@@ -1,5 +1,7 @@
 import type { Millis } from '../../../base/clock.ts';
-import type { PeerMessage } from '../../../wire/messages/peer-protocol.ts';
+import type { Message } from '../../../raft/contract/message.ts';
+import type { MemberId } from '../../../raft/contract/types.ts';
+import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import { Histogram } from './histogram.ts';
 import type { IncidentLog } from './incident-log.ts';
 
@@ -53,10 +55,11 @@ export class PeerMetrics {
     this.#countersOf(name).unsentMessages += 1;
   }
 
-  recordReceived(name: string, received: PeerMessage, now: Millis): void {
-    if (received.type !== 'raft' || received.message.type !== 'appendResponse') return;
-    const { result, sentAt } = received.message;
+  recordReceived(peer: MemberId, message: Message, now: Millis): void {
+    if (message.type !== 'appendResponse') return;
+    const { result, sentAt } = message;
     if (!result.accepted || sentAt > now) return;
+    const name = nodeNameOf(peer);
     this.#countersOf(name).roundTrips.observe(now - sentAt);
     if (sentAt >= (this.#processes.get(name)?.settledAt ?? Infinity)) {
       this.#incidents.recordSecond('slow-round-trip', now, { peer: name, lastedMs: now - sentAt });

@@ -112,14 +112,15 @@ class Leader {
       wallNow: () => this.date,
       maxSilentMs: SILENT_MS,
     };
+    const serving = {
+      raft: { status: () => ({ peers: ['n2', 'n3'].map((id) => follower(id, { contactAt: this.now })) }) },
+      machine: this.store.machine,
+    };
     return new Drills({
       faults: isAllowed ? faults : undefined,
       // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the code under test uses nothing else
       status: () => ({ ...LEADER, term: 7 }) as ReturnType<DrillTarget['status']>,
-      runtime: () => ({
-        raft: { status: () => ({ peers: ['n2', 'n3'].map((id) => follower(id, { contactAt: this.now })) }) },
-        machine: this.store.machine,
-      }),
+      current: { serving },
       client: machineClient({
         term: 7,
         revision: () => this.store.machine.revision,

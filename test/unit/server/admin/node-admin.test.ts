@@ -7,9 +7,8 @@ import { createLeaderTasks } from '../../../../src/server/admin/call-route.ts';
 import type { NodeAdmin } from '../../../../src/server/admin/node-admin.ts';
 import { interruptionError } from '../../../../src/server/node/node-errors.ts';
 import type { LoopEvent } from '../../../../src/server/runtime/contract/loop-types.ts';
-import { NodeMetrics } from '../../../../src/server/runtime/metrics/node-metrics.ts';
 import { clientPort } from '../../../support/client-port.ts';
-import { nodeAdmin } from '../../../support/node-admin.ts';
+import { adminRuntime, nodeAdmin } from '../../../support/node-admin.ts';
 import { put } from '../../kv/store.ts';
 
 const READ = {
@@ -30,21 +29,7 @@ function requests(
   const status = { phase, waitingFor: 'opening the log' };
   const admin = nodeAdmin(
     {
-      runtime: () => ({
-        post,
-        readLog: () => expect.unreachable(),
-        clientUsage: () => [],
-        ageOf: () => null,
-        currentClusterTimeMs: null,
-        putCount: 0,
-        watchCount: 0,
-        queueDepths: () => expect.unreachable(),
-        pinLog: () => expect.unreachable(),
-        takeSnapshot: () => Promise.reject(new Error('nobody asks for one')),
-        meters: new NodeMetrics(),
-        raft: { status: () => ({ peers: [] }) },
-        machine: createStateMachine(),
-      }),
+      current: { serving: adminRuntime(createStateMachine(), { post }) },
       connect: (client, adapter) => port.open(client, adapter),
       condition: () => status,
     },

@@ -26,7 +26,7 @@ function membershipOf(voters: string, learners = ''): Membership {
 }
 
 const EFFECTS = {
-  isCaughtUp: () => true,
+  clock: { now: () => 0 },
   disconnectedMs: () => 60_000,
   levels: { min: 3, max: 4 },
   failed: (error: unknown): void => expect.unreachable(String(error)),
@@ -180,7 +180,7 @@ test.each([
   const status = { id: idOf('n1'), leader: idOf('n1'), role: 'leader', mayReconfigure: true } as const;
   const runtime: MembershipRuntime = {
     raft: { status: () => ({ ...status, membership }) },
-    loop: { view: { isLeader: true, linkIdOf: () => 1 } },
+    loop: { view: { isLeader: true, linkIdOf: () => 1 }, isCaughtUp: () => true },
     post: (event) => void posted.push(event),
   };
   n1.members.handleForwardedJoin({ ...QUESTION, address: '10.0.0.9:7401', memberSince }, runtime);
@@ -358,7 +358,7 @@ test('a leader whose --peers misspells a member rejects a change, instead of wri
   const status = { id: idOf('n1'), leader: idOf('n1'), role: 'leader', mayReconfigure: true } as const;
   const runtime: MembershipRuntime = {
     raft: { status: () => ({ ...status, membership }) },
-    loop: { view: { isLeader: true, linkIdOf: () => 1 } },
+    loop: { view: { isLeader: true, linkIdOf: () => 1 }, isCaughtUp: () => true },
     post: () => expect.unreachable('nothing may be proposed'),
   };
   expect(() => n1.members.change({ type: 'add', id: 'n4', isReplica: false }, runtime)).toThrow(

@@ -13,6 +13,7 @@ import { LeaderView } from '../../../../src/server/runtime/contract/leader-view.
 import { QuorateError } from '../../../../src/wire/errors.ts';
 import type { PeerMessage } from '../../../../src/wire/messages/peer-protocol.ts';
 import { memberId } from '../../../../src/wire/names/member-id.ts';
+import { ManualClock } from '../../transport/manual-clock.ts';
 
 const idOf = (name: string): MemberId => memberId(name, '0'.repeat(32));
 const n1 = idOf('n1');
@@ -30,9 +31,10 @@ function createNode(leader: MemberId, authorize: LeaderRequestDeps['authorize'] 
   const view = new LeaderView(n3, 0);
   const runtime = { raft: { status: unused, membershipAt: unused }, loop: { view } };
   const sent: (readonly [MemberId, PeerMessage])[] = [];
+  const clock = new ManualClock();
   const requests = new LeaderRequests({
-    clock: { now: () => 0 },
-    runtime: () => runtime,
+    clock,
+    current: { serving: runtime },
     authorize,
     begin: unused,
     handle: unused,
@@ -45,12 +47,12 @@ function createNode(leader: MemberId, authorize: LeaderRequestDeps['authorize'] 
       0,
     );
   const turn = async (): Promise<void> => {
-    requests.poll();
+    requests.recheck();
     await nextTurn();
   };
   for (const peer of [n1, n2]) view.linkUp(peer);
   follow(leader);
-  return { view, sent, requests, follow, turn };
+  return { clock, view, sent, requests, follow, turn };
 }
 
 test('a change goes to the next leader only if the former one says that it has not begun', async () => {
@@ -61,7 +63,7 @@ test('a change goes to the next leader only if the former one says that it has n
   await turn();
   expect(sent).toMatchObject([[n1, { type: 'adminRequest', task: change, ...sender }]]);
 
-  requests.receive(n1, { type: 'adminResponse', request: 'request 0', result: { type: 'notLeader' } });
+  requests.onResponse(n1, { type: 'adminResponse', request: 'request 0', result: { type: 'notLeader' } });
   await turn();
   await turn();
   view.linkDown(n2);
@@ -86,17 +88,21 @@ test('a route whose leader disconnects has the outcome unknown, and does not go 
 
 test('a follower does not pass on what another node has passed to it', async () => {
   const { sent, requests, turn } = createNode(n1);
-  requests.receive(n2, { type: 'adminRequest', request: 'a', task: transfer, ...sender, timeoutMs: 1_000 });
+  requests.onRequest(
+    n2,
+    { type: 'adminRequest', request: 'a', task: transfer, ...sender, timeoutMs: 1_000 },
+    transfer,
+  );
   await turn();
   expect(sent).toMatchObject([[n2, { result: { type: 'notLeader' } }]]);
 });
 
-test.for([n1, n3])('a report request is left to the relay when the leader is %s', async (leader) => {
-  const { sent, requests, turn } = createNode(leader);
-  const task = { type: 'report', call: transfer } as const;
-  requests.receive(n2, { type: 'adminRequest', request: 'a', task, ...sender, timeoutMs: 1_000 });
-  await turn();
-  expect(sent).toEqual([]);
+test('a forwarded request times out although no event arrives', async () => {
+  const { clock, requests } = createNode(n1);
+  const failure = requests.changeMembers(change, sender, 1_000).catch((error: unknown) => error);
+  await nextTurn();
+  clock.advance(1_000);
+  expect(await failure).toMatchObject({ code: 'TIMEOUT', outcome: 'unknown' });
 });
 
 const deny: LeaderRequestDeps['authorize'] = ({ principal, credential }) =>
@@ -104,7 +110,11 @@ const deny: LeaderRequestDeps['authorize'] = ({ principal, credential }) =>
 
 test('the leader checks the permissions of the client whose change a follower has forwarded', async () => {
   const { sent, requests, turn } = createNode(n3, deny);
-  requests.receive(n1, { type: 'adminRequest', request: 'a', task: change, ...sender, timeoutMs: 1_000 });
+  requests.onRequest(
+    n1,
+    { type: 'adminRequest', request: 'a', task: change, ...sender, timeoutMs: 1_000 },
+    change,
+  );
   await turn();
   const result = { code: 'PERMISSION_DENIED', message: 'user:ops certificate:1F', outcome: 'not-applied' };
   expect(sent).toMatchObject([[n1, { request: 'a', result }]]);

@@ -9,7 +9,6 @@ import { memberId } from '../../../../src/wire/names/member-id.ts';
 import { knownStatus } from '../../../support/known-status.ts';
 import { nodeAdmin } from '../../../support/node-admin.ts';
 import { ManualClock } from '../../transport/manual-clock.ts';
-import { PEER_MESSAGES } from '../../wire/samples.ts';
 
 const n1 = memberId('n1', '0'.repeat(32));
 const n2 = memberId('n2', '0'.repeat(32));
@@ -27,15 +26,19 @@ function twoNodes({ nearRules = RULES, farRules = RULES, status = knownStatus('n
   };
   const near = new Relay({
     ...common,
-    linkedPeers: () => [n2],
+    linked: new Map([[n2, '']]),
     send: (_, message) => void sent.push(message),
   });
   const far = new Relay({
     ...common,
-    linkedPeers: () => [n1],
-    send: (_, message) => near.receive(n2, message),
+    linked: new Map([[n1, '']]),
+    send: (_, message) =>
+      message.type === 'adminResponse' ? near.onResponse(n2, message) : expect.unreachable(),
   });
-  const admin = nodeAdmin({ relay: () => near }, nearRules);
+  const admin = nodeAdmin(
+    { requirePeers: () => ({ ...nodeAdmin().node.requirePeers(), relay: near }) },
+    nearRules,
+  );
   const ask = (query = 'node=n2', name: HandledRouteName = 'status', user = 'ada'): Promise<unknown> =>
     callRoute(
       name,
@@ -43,7 +46,10 @@ function twoNodes({ nearRules = RULES, farRules = RULES, status = knownStatus('n
       createInternalRequest(admin, { principal: `user:${user}` }),
     ).catch((error: unknown) => error);
   const deliver = async (response?: Promise<unknown>): Promise<unknown> => {
-    for (const message of sent.splice(0)) far.receive(n1, message);
+    for (const message of sent.splice(0)) {
+      if (message.type !== 'adminRequest' || message.task.type !== 'report') expect.unreachable();
+      far.onRequest(n1, message, message.task.call);
+    }
     return await (response ?? nextTurn());
   };
   return { clock, sent, near, ask, deliver };
@@ -70,13 +76,6 @@ test.for(['nearRules', 'farRules'])(
 test.for(['init', 'recover', 'transfer', 'snapshot', 'constructor'])('%s cannot be relayed', async (name) => {
   const report = reportToPeer(nodeAdmin(), { type: 'route', name, query: '' }, { principal: 'user:root' });
   await expect(report).rejects.toThrow('cannot be relayed');
-});
-
-test('the relay does not respond to a request for the leader', async () => {
-  const { near, sent } = twoNodes();
-  near.receive(n2, { ...PEER_MESSAGES.adminRequest, task: { type: 'route', name: 'status', query: '' } });
-  await nextTurn();
-  expect(sent).toEqual([]);
 });
 
 test('a slow peer gets no further requests of a principal until it responds, and another principal keeps a share', async () => {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 
+import type { MemberId } from '../../../../src/raft/contract/types.ts';
 import { RollbackDetector } from '../../../../src/server/cluster/divergence/rollback-detector.ts';
-import type { LoopEvent } from '../../../../src/server/runtime/contract/loop-types.ts';
 import type { PeerMessage } from '../../../../src/wire/messages/peer-protocol.ts';
 import { nodeId } from '../../../property/raft/ids.ts';
 import { turn } from '../../storage/memory-disk.ts';
@@ -29,12 +29,14 @@ class CountingNode {
   /** The result of writes to the disk. */
   stores = Promise.resolve();
   readonly olderThan: number[] = [];
+  readonly #linked = new Map<MemberId, string>();
 
   constructor(writes: number | null, remembered: Readonly<Record<string, number>> = {}) {
     this.log.writes = writes ?? 0;
     const schedule = this.clock.schedule.bind(this.clock);
     this.counts = new RollbackDetector({
       clock: { now: () => this.clock.now(), schedule, endOfTurn: (task) => schedule(0, task) },
+      linked: this.#linked,
       remembered,
       save: (each) => {
         this.saved.push(each);
@@ -46,13 +48,17 @@ class CountingNode {
     });
     this.counts.start();
     if (writes !== null) this.counts.onLogOpened(this.log);
-    this.counts.filterEvent({ type: 'peerUp', peer: nodeId('n2'), client: '' });
+    this.connect('n2');
+  }
+
+  connect(name: string): void {
+    this.#linked.set(nodeId(name), '');
+    this.counts.linkUp(nodeId(name));
   }
 
   /** Returns the messages that may reach the core. */
   hears(...messages: readonly PeerMessage[]): readonly PeerMessage[] {
-    const event: LoopEvent = this.counts.filterEvent({ type: 'peerMessages', peer: nodeId('n2'), messages });
-    return event.type === 'peerMessages' ? event.messages : [];
+    return this.counts.filter(nodeId('n2'), messages);
   }
 }
 
@@ -66,7 +72,7 @@ test('a node sends its count of durable writes as the first message on each link
 test('a peer that connects for the first time since the start first gets the write count found on disk at the start', () => {
   const n1 = new CountingNode(790);
   n1.log.writes = 5_000;
-  n1.counts.filterEvent({ type: 'peerUp', peer: nodeId('n3'), client: '' });
+  n1.connect('n3');
   expect(n1.said.at(-1)).toEqual({ type: 'durableWrites', writes: 790 });
   n1.clock.advance(500);
   expect(n1.said.slice(-2)).toEqual([n1.said.at(-1), { type: 'durableWrites', writes: 5_000 }]);

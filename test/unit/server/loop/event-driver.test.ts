@@ -21,6 +21,7 @@ function drivenLeader() {
     {
       stages: fixture.meters.stages,
       timerFired: () => {},
+      sample: () => {},
       flush: () => {
         for (const { seq } of fixture.writes.splice(0)) driver.post({ type: 'persisted', through: seq });
       },

@@ -14,7 +14,12 @@ import type { MemberId } from '../../../../src/raft/contract/types.ts';
 import { Raft } from '../../../../src/raft/raft.ts';
 import { RUNTIME_LIMITS } from '../../../../src/server/config/runtime-tuning.ts';
 import { NodeLoop } from '../../../../src/server/loop/node-loop.ts';
-import type { ConnectionId, LoopDeps } from '../../../../src/server/runtime/contract/loop-types.ts';
+import type {
+  ConnectionId,
+  LoopChange,
+  LoopDeps,
+  LoopMessage,
+} from '../../../../src/server/runtime/contract/loop-types.ts';
 import type { AuditRecord } from '../../../../src/server/runtime/host/audit.ts';
 import { NodeMetrics } from '../../../../src/server/runtime/metrics/node-metrics.ts';
 import type { LaneBudget } from '../../../../src/server/scheduling/lane.ts';
@@ -91,7 +96,8 @@ export class LoopFixture {
   readonly machine: StateMachine;
   readonly loop: NodeLoop;
   readonly meters = new NodeMetrics();
-  stopped = false;
+  readonly changes: LoopChange[] = [];
+  #needsSnapshot = false;
   featureLevel = FEATURE_LEVELS.max;
 
   constructor(
@@ -150,15 +156,16 @@ export class LoopFixture {
       applied: () => {},
       outageSubtracted: () => {},
       reportDigest: () => {},
-      needsSnapshot: () => expect.unreachable('no log is compacted'),
+      needsSnapshot: () => {
+        this.#needsSnapshot = true;
+      },
       scheduler: newScheduler({
         weights: principalWeights,
         budgets: { ...stepBudgets(stepsPerTurn), reads },
       }),
       usableDiskBytes: () => Infinity,
-      stopped: () => {
-        this.stopped = true;
-      },
+      isFetchingSnapshot: () => this.#needsSnapshot,
+      report: (change) => void this.changes.push(change),
       audit: this.trail,
     };
     this.loop = new NodeLoop({
@@ -180,6 +187,10 @@ export class LoopFixture {
       now: 0,
     });
     this.connect(1);
+  }
+
+  get stopped(): boolean {
+    return this.changes.some(({ type }) => type === 'stopped');
   }
 
   connect(connection: number): void {
@@ -216,7 +227,7 @@ export class LoopFixture {
     this.loop.step({ type: 'clientMessages', connection, messages: [message] }, now);
   }
 
-  receiveFromPeer(message: PeerMessage, now: number, peer = N2): void {
+  receiveFromPeer(message: LoopMessage, now: number, peer = N2): void {
     this.loop.step({ type: 'peerMessages', peer, messages: [message] }, now);
   }
 

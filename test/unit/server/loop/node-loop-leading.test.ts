@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
+import type { LoopMessage } from '../../../../src/server/runtime/contract/loop-types.ts';
 import type { ClientMessage } from '../../../../src/wire/messages/client-protocol.ts';
-import type { PeerMessage } from '../../../../src/wire/messages/peer-protocol.ts';
 import { encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';
 import { ALL, bytes, put } from '../../kv/store.ts';
 import { get, heartbeat, increment, LoopFixture, N1, N2, renew } from './loop-fixture.ts';
@@ -9,7 +9,7 @@ import { originOf } from './sender.ts';
 
 const VOTERS = ['n1', 'n2', 'n3'];
 
-function forward(batch: number): PeerMessage {
+function forward(batch: number): LoopMessage {
   const operation = encodeOperation({ type: 'increment', key: Uint8Array.of(1), by: 1n });
   return {
     type: 'forward',

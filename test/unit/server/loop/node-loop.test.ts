@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 
 import type { Entry } from '../../../../src/raft/contract/entry.ts';
 import { HEALTHY } from '../../../../src/raft/contract/message.ts';
-import { isRuntimeReady } from '../../../../src/server/node/describe-node.ts';
 import type { LoopEvent } from '../../../../src/server/runtime/contract/loop-types.ts';
+import { readyStateOf } from '../../../../src/server/status/readiness.ts';
 import { DEFAULT_LIMITS } from '../../../../src/wire/node-defaults.ts';
 import { encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';
 import { nodeId } from '../../storage/log-calls.ts';
@@ -51,7 +51,7 @@ function survivor(): LoopFixture {
   const fixture = new LoopFixture(['n1', 'n2', 'n3']);
   fixture.becomeFollower(10);
   told(fixture, 20, 1, [noop(1, 1), noop(2, 1), noop(3, 1)], 2);
-  expect(isRuntimeReady({ isCatchingUp: false, raft: fixture.raft })).toBe(true);
+  expect(readyStateOf({ isCatchingUp: false, raft: fixture.raft })).toBe('ready');
   return fixture;
 }
 
@@ -69,7 +69,7 @@ describe('entries that the last leader committed without informing anyone', () =
       now,
     );
     expect(fixture.raft.status()).toMatchObject({ role: 'leader', lastApplied: 2 });
-    expect(isRuntimeReady({ isCatchingUp: false, raft: fixture.raft })).toBe(false);
+    expect(readyStateOf({ isCatchingUp: false, raft: fixture.raft })).not.toBe('ready');
     const response = {
       type: 'appendResponse',
       health: HEALTHY,
@@ -81,15 +81,15 @@ describe('entries that the last leader committed without informing anyone', () =
     } as const;
     fixture.receiveRaft({ ...response, result: { accepted: true, matchIndex: 4 } }, now);
     expect(fixture.raft.status().lastApplied).toBe(4);
-    expect(isRuntimeReady({ isCatchingUp: false, raft: fixture.raft })).toBe(true);
+    expect(readyStateOf({ isCatchingUp: false, raft: fixture.raft })).toBe('ready');
   });
 
   it('must be applied by the followers of the next leader before they are ready', () => {
     const fixture = survivor();
     told(fixture, 2_000, 2, [noop(4, 2)], 2);
-    expect(isRuntimeReady({ isCatchingUp: false, raft: fixture.raft })).toBe(false);
+    expect(readyStateOf({ isCatchingUp: false, raft: fixture.raft })).not.toBe('ready');
     told(fixture, 2_010, 2, [], 4);
-    expect(isRuntimeReady({ isCatchingUp: false, raft: fixture.raft })).toBe(true);
+    expect(readyStateOf({ isCatchingUp: false, raft: fixture.raft })).toBe('ready');
   });
 });
 
@@ -118,7 +118,7 @@ describe('a follower', () => {
       (membership, at): Entry => ({ kind: 'membership', index: at + 2, term: 1, membership }),
     );
     told(fixture, 20, 1, [noop(1, 1), ...changes], committed);
-    expect(isRuntimeReady({ isCatchingUp: false, raft: fixture.raft })).toBe(isReady);
+    expect(readyStateOf({ isCatchingUp: false, raft: fixture.raft }) === 'ready').toBe(isReady);
   });
 
   it('is not ready while it lacks entries that its leader has committed', () => {
@@ -144,10 +144,10 @@ describe('a follower', () => {
     append([], 20);
     append(entries.slice(0, 3), 30);
     expect(fixture.raft.status()).toMatchObject({ commitIndex: 3, lastApplied: 3, leaderCommit: 5 });
-    expect(isRuntimeReady({ isCatchingUp: false, raft: fixture.raft })).toBe(false);
+    expect(readyStateOf({ isCatchingUp: false, raft: fixture.raft })).not.toBe('ready');
     append(entries.slice(3), 40);
     expect(fixture.raft.status()).toMatchObject({ commitIndex: 5, lastApplied: 5, leaderCommit: 5 });
-    expect(isRuntimeReady({ isCatchingUp: false, raft: fixture.raft })).toBe(true);
+    expect(readyStateOf({ isCatchingUp: false, raft: fixture.raft })).toBe('ready');
   });
 });
 

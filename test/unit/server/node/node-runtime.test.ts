@@ -16,14 +16,14 @@ const NOOP: Entry = { kind: 'noop', index: 1, term: 1, termId: 0 };
 /** Delivers the whole log of the leader n2. */
 function receiveLog(node: SingleNode, entries: readonly Entry[], leaderCommit: number): void {
   const message = { ...heartbeat(node.clock.now(), 1), from: N2, to: N1, entries, leaderCommit };
-  node.lifecycle.post({ type: 'peerUp', peer: N2, client: '' });
-  node.lifecycle.post({ type: 'peerMessages', peer: N2, messages: [{ type: 'raft', message }] });
+  node.receive('n2', { type: 'raft', message });
 }
 
-async function stopGracefully({ lifecycle, directory }: SingleNode): Promise<void> {
-  await lifecycle.storeCommitIndex();
-  await lifecycle.close();
-  await directory.close();
+async function stopGracefully(node: SingleNode): Promise<void> {
+  node.halt();
+  await node.runtime.storeCommitIndex();
+  await node.close();
+  await node.directory.close();
 }
 
 /** Returns a follower that has applied entries 1 and 2. Entry 3 adds a learner, and is only durable. */
@@ -55,7 +55,7 @@ test('a follower logs its progress only while it is behind the leader', async ()
 describe('an uncommitted membership change', () => {
   test('is not stored in a snapshot', async () => {
     const node = await followerWithUncommittedEntry();
-    const taking = node.runtime.takeSnapshot('node');
+    const taking = node.takeSnapshot();
     await node.until(() => node.runtime.snapshotIndex === 2);
     const { manifest } = await taking;
     expect(manifest).toMatchObject({ membership: { learners: [] }, membershipIndex: 0 });
@@ -106,7 +106,7 @@ test('a state that was marked as wrong stays quarantined after a restart', async
   await before.directory.markSnapshotsUntrusted('its state differs');
   await stopGracefully(before);
 
-  const { lifecycle } = await SingleNode.open(VOTERS, disk);
-  expect(lifecycle.repairReason).toEqual(expect.stringContaining('its state differs'));
-  expect(lifecycle.runtime).toBeNull();
+  const { current } = await SingleNode.open(VOTERS, disk);
+  expect(current.running?.repairReason).toEqual(expect.stringContaining('its state differs'));
+  expect(current.serving).toBeNull();
 });

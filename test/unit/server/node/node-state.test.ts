@@ -11,7 +11,7 @@ import {
 
 // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- a state only holds its parts
 const part = (): never => ({}) as never;
-const PARTS = { directory: part(), peers: part(), lifecycle: part(), done: Promise.resolve() };
+const PARTS = { directory: part(), peers: part(), loader: part(), done: Promise.resolve() };
 const TRANSITIONS = ['open', 'directoryOpened', 'join', 'bootstrapped', 'stop', 'rejoin', 'close'] as const;
 const OPENED = ['open', 'directoryOpened'] as const;
 

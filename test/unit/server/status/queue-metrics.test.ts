@@ -4,10 +4,9 @@ import type { Operation } from '../../../../src/kv/index.ts';
 import { MAX_COUNTED_QUEUES } from '../../../../src/kv/queues/queue-depths.ts';
 import type { NodeAdmin } from '../../../../src/server/admin/node-admin.ts';
 import type { NodeAdminDeps } from '../../../../src/server/admin/node-admin-deps.ts';
-import { NodeMetrics } from '../../../../src/server/runtime/metrics/node-metrics.ts';
 import { MAX_NAMED_QUEUES } from '../../../../src/server/status/queue-metrics.ts';
 import { knownStatus } from '../../../support/known-status.ts';
-import { nodeAdmin } from '../../../support/node-admin.ts';
+import { adminRuntime, nodeAdmin } from '../../../support/node-admin.ts';
 import { bytes, put, Store } from '../../kv/store.ts';
 import { ManualClock } from '../../transport/manual-clock.ts';
 
@@ -23,24 +22,10 @@ function push(name: string, delayMs = 0): Operation {
 }
 
 function adminOf({ machine }: Store, rules: string, parts: Partial<NodeAdminDeps> = {}): NodeAdmin {
-  const runtime = {
-    post: () => {},
-    readLog: () => expect.unreachable(),
-    pinLog: () => expect.unreachable(),
-    takeSnapshot: () => expect.unreachable(),
-    clientUsage: () => [],
-    ageOf: () => null,
-    currentClusterTimeMs: null,
-    putCount: 0,
-    watchCount: 0,
-    queueDepths: () => machine.queueDepths(NOW_MS),
-    meters: new NodeMetrics(),
-    raft: { status: () => ({ peers: [] }) },
-    machine,
-  };
+  const serving = adminRuntime(machine, { raft: { status: () => ({ peers: [] }), clusterTimeMs: NOW_MS } });
   const traffic = { methods: new Map(), sentBytes: 0, receivedBytes: 0 };
   const ports = { descriptors: null, peers: null, etcd: { traffic } };
-  return nodeAdmin({ runtime: () => runtime, ports: () => ports, ...parts }, rules);
+  return nodeAdmin({ current: { serving }, ports: () => ports, ...parts }, rules);
 }
 
 /** Returns the page of metrics that the user `board` gets. */

@@ -2,12 +2,10 @@ import { expect, it, vi } from 'vitest';
 
 import { SequenceMap } from '../../../../../src/base/sequence-map.ts';
 import { createStateMachine } from '../../../../../src/kv/index.ts';
-import { rejectForwardedWrites } from '../../../../../src/server/loop/peer-messages.ts';
 import { toWriteRequest, type WriteRequest } from '../../../../../src/server/loop/requests/request-table.ts';
 import { WriteForwarder } from '../../../../../src/server/loop/writes/write-forwarder.ts';
 import { LeaderView } from '../../../../../src/server/runtime/contract/leader-view.ts';
 import type { PeerEffects } from '../../../../../src/server/runtime/contract/loop-types.ts';
-import type { PeerMessage } from '../../../../../src/wire/messages/peer-protocol.ts';
 import { asMemberId } from '../../../../../src/wire/names/member-id.ts';
 import { encodeOperation } from '../../../../../src/wire/operations/operation-codec.ts';
 import { INITIAL_FEATURE_LEVEL } from '../../../../../src/wire/versions.ts';
@@ -94,20 +92,6 @@ it('after the Raft core restarts, responses to writes that the previous core for
   fixture.send(N2);
   expect(fixture.forwarding.completeBatch(N2, before.firstBatch)).toBeNull();
   expect(fixture.forwarding.completeBatch(N2, now.firstBatch)).toEqual([request]);
-});
-
-it('a node whose Raft core is not running rejects forwarded writes immediately with NO_QUORUM', () => {
-  const heard: PeerMessage[] = [];
-  const operation = encodeOperation(put('k', 'v'));
-  const request = { session: 0n, sequence: 0, principal: 'user:ci' as const, credential: '', operation };
-  rejectForwardedWrites(
-    [{ type: 'forward', batch: 7, maxDelayMs: 0, requests: [request, request] }],
-    (message) => {
-      heard.push(message);
-    },
-  );
-  const rejection = { accepted: false, code: 'NO_QUORUM', outcome: 'not-applied' };
-  expect(heard).toMatchObject([{ type: 'forwarded', batch: 7, results: [rejection, rejection] }]);
 });
 
 it("one principal's pending long writes leave room for the writes of others", () => {

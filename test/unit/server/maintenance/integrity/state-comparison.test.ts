@@ -21,16 +21,23 @@ class Fixture {
   readonly said: string[] = [];
   readonly sent: PeerMessage[] = [];
   readonly comparison: StateComparison;
+  readonly #linked = new Map<MemberId, string>();
 
   constructor(voters: readonly MemberId[]) {
     this.comparison = new StateComparison({
       self: N1,
+      linked: this.#linked,
       voters: () => voters,
       send: (_peer, message) => void this.sent.push(message),
       onDiverged: (index, right) => void this.wrong.push({ index, right }),
       warn: (message) => void this.said.push(message),
     });
-    for (const voter of voters) if (voter !== N1) this.comparison.peerUp(voter);
+    for (const voter of voters) if (voter !== N1) this.#linked.set(voter, '');
+  }
+
+  disconnect(peer: MemberId): void {
+    this.#linked.delete(peer);
+    this.comparison.peerDown(peer);
   }
 
   own(index: number, digest: string, term = 1): void {
@@ -103,7 +110,7 @@ test('digests are discarded when the link to their sender breaks or when this no
   const fixture = new Fixture([N1, N2, N3]);
   fixture.own(7, WRONG);
   fixture.hears(N2, 7, RIGHT);
-  fixture.comparison.peerDown(N2);
+  fixture.disconnect(N2);
   fixture.hears(N3, 7, RIGHT);
   expect(fixture.wrong).toEqual([]);
   fixture.comparison.resetOwnDigests();
@@ -139,7 +146,7 @@ test('a state is in doubt from the first difference until a majority agrees or t
   fixture.own(9, RIGHT);
   fixture.hears(N2, 9, WRONG);
   expect(inDoubt()).toBe(true);
-  fixture.comparison.peerDown(N2);
+  fixture.disconnect(N2);
   expect(inDoubt()).toBe(false);
 });
 

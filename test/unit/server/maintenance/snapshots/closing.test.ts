@@ -35,7 +35,7 @@ test.each(Object.entries(CASES))(
 
     let isClosed = false;
     const close = async (): Promise<void> => {
-      await node.lifecycle.close();
+      await node.close();
       isClosed = true;
     };
     const closing = close();
@@ -51,10 +51,10 @@ test('a node that halts while it opens its next runtime does not start that runt
   const behind = await laggingFollower();
   const { node } = behind;
   behind.tell();
-  await node.until(() => node.lifecycle.running === null);
-  node.lifecycle.halt();
+  await node.until(() => node.current.running === null);
+  node.halt();
   await node.run(1_000);
-  expect(node.lifecycle.running).toBeNull();
-  await node.lifecycle.close();
+  expect(node.current.running).toBeNull();
+  await node.close();
   expect(node.failures).toEqual([]);
 });

@@ -42,8 +42,8 @@ describe('a node that has halted', () => {
     leader.snapshots.halt();
     follower.snapshots.halt();
     const before = nodes.sent.length;
-    leader.snapshots.receive(nodeId('n2'), [{ type: 'snapshotRequest', partialIds: [], minIndex: 0 }]);
-    leader.snapshots.receive(nodeId('n2'), [{ type: 'partRequest', id: leader.made[0]?.id ?? '', part: 0 }]);
+    leader.snapshots.receive(nodeId('n2'), { type: 'snapshotRequest', partialIds: [], minIndex: 0 });
+    leader.snapshots.receive(nodeId('n2'), { type: 'partRequest', id: leader.made[0]?.id ?? '', part: 0 });
     follower.requestSnapshotFrom('n1');
     await nodes.run(100);
     expect(nodes.sent.slice(before)).toEqual([]);
@@ -136,8 +136,8 @@ describe('a peer that requests a nonexistent part of a snapshot', () => {
   test('is told that the part does not exist, and the sender keeps running', async () => {
     const { nodes, leader } = await leaderAndEmptyFollower();
     const id = leader.made[0]?.id ?? '';
-    leader.snapshots.receive(nodeId('n2'), [{ type: 'snapshotRequest', partialIds: [], minIndex: 0 }]);
-    leader.snapshots.receive(nodeId('n2'), [{ type: 'partRequest', id, part: 1_000_000 }]);
+    leader.snapshots.receive(nodeId('n2'), { type: 'snapshotRequest', partialIds: [], minIndex: 0 });
+    leader.snapshots.receive(nodeId('n2'), { type: 'partRequest', id, part: 1_000_000 });
     await nodes.run(10);
     expect(leader.failures).toEqual([]);
     expect(nodes.sent.at(-1)?.message).toEqual({ type: 'part', id, part: 1_000_000, bytes: null });
@@ -324,7 +324,7 @@ test('a follower that keeps resuming its download pins the log only up to the by
   const partialIds = leader.made.map(({ id }) => id);
   const compactedThrough = [];
   for (let attempt = 0; attempt < 3; attempt += 1) {
-    leader.snapshots.receive(nodeId('n2'), [{ type: 'snapshotRequest', partialIds, minIndex: 0 }]);
+    leader.snapshots.receive(nodeId('n2'), { type: 'snapshotRequest', partialIds, minIndex: 0 });
     leader.logBytes += 400 * 2 ** 20;
     await renewTwice(pair);
     compactedThrough.push(leader.compacted.at(-1));

@@ -7,7 +7,7 @@ test('an idle leader learns which log entries were compacted, and offers a snaps
   const { snapshots } = node.directory;
   for (const count of [1, 2]) {
     await node.put('value');
-    const taking = node.runtime.takeSnapshot('node');
+    const taking = node.takeSnapshot();
     await node.until(() => snapshots.manifests.length === count);
     (await taking).release();
   }

@@ -3,7 +3,7 @@ import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
 
 import type { Message } from '../../../../../src/raft/contract/message.ts';
-import { isRuntimeReady } from '../../../../../src/server/node/describe-node.ts';
+import { readyStateOf } from '../../../../../src/server/status/readiness.ts';
 import type { MemoryDisk } from '../../../storage/memory-disk.ts';
 import { laggingFollower, tellUntil } from './lagging-follower.ts';
 import { memberNamed } from './single-node.ts';
@@ -16,7 +16,7 @@ test('a node that lagged far behind continues from the snapshot, and its clients
   behind.tell();
   await node.run(1);
   expect(before.isCatchingUp).toBe(true);
-  await tellUntil(behind, () => node.lifecycle.runtime !== null && node.lifecycle.runtime !== before);
+  await tellUntil(behind, () => node.current.serving !== null && node.current.serving !== before);
   expect(node.runtime.machine.digest()).toBe(leader.machine.digest());
   expect(node.runtime.raft.status()).toMatchObject({ base: { index: 20, term: 1 }, lastApplied: 20 });
   expect([node.interruptions, node.failures, node.runtime.isCatchingUp]).toEqual([1, [], false]);
@@ -49,7 +49,7 @@ test('a node has released its old state when it builds the fetched one', async (
 test('a fetched snapshot with a wrong digest leaves the node with its own snapshot, and is retried after a pause', async () => {
   const behind = await laggingFollower();
   const { node, leader } = behind;
-  await tellUntil(behind, () => node.lifecycle.runtime?.machine.appliedIndex === 20);
+  await tellUntil(behind, () => node.current.serving?.machine.appliedIndex === 20);
   const own = node.directory.snapshots.manifests;
   const digest = leader.machine.digest();
   leader.write(20);
@@ -67,7 +67,7 @@ test('a node that has installed a snapshot is not ready before it knows the curr
   const behind = await laggingFollower();
   const { node } = behind;
   const before = node.runtime;
-  await tellUntil(behind, () => node.lifecycle.runtime !== null && node.lifecycle.runtime !== before);
+  await tellUntil(behind, () => node.current.serving !== null && node.current.serving !== before);
   behind.tell();
   await node.run(1);
   expect(node.runtime.raft.status()).toMatchObject({
@@ -75,7 +75,7 @@ test('a node that has installed a snapshot is not ready before it knows the curr
     lastApplied: 20,
     commitIndex: 20,
   });
-  expect(isRuntimeReady(node.runtime)).toBe(false);
+  expect(readyStateOf(node.runtime)).not.toBe('ready');
   const from = memberNamed('n2');
   const to = memberNamed('n1');
   const message = {
@@ -94,14 +94,14 @@ test('a node that has installed a snapshot is not ready before it knows the curr
     clusterTimeMs: 0,
     quorumWriteLatencyMs: 0,
   };
-  node.lifecycle.post({ type: 'peerMessages', peer: from, messages: [{ type: 'raft', message: said }] });
-  expect(isRuntimeReady(node.runtime)).toBe(true);
+  node.receive('n2', { type: 'raft', message: said });
+  expect(readyStateOf(node.runtime)).toBe('ready');
 });
 
 test('if the disk has corrupted a snapshot, it is fetched again, and the node keeps its old state until then', async () => {
   const behind = await laggingFollower(corruptingDisk());
   const { node, leader } = behind;
-  await tellUntil(behind, () => node.lifecycle.runtime?.machine.digest() === leader.machine.digest());
+  await tellUntil(behind, () => node.current.serving?.machine.digest() === leader.machine.digest());
   expect(node.failures).toEqual([]);
   expect(node.logMessages.filter((line) => line.endsWith('is corrupt'))).toHaveLength(1);
   expect(node.interruptions).toBe(2);
@@ -112,8 +112,7 @@ test('a node whose log conflicts with a fetched snapshot uses the snapshot only 
   const { node } = behind;
   const from = memberNamed('n2');
   const to = memberNamed('n1');
-  const say = (message: Message): void =>
-    node.lifecycle.post({ type: 'peerMessages', peer: from, messages: [{ type: 'raft', message }] });
+  const say = (message: Message): void => node.receive('n2', { type: 'raft', message });
   const head = { from, to, readSeq: 0, sentAt: 0 };
   const entries = Array.from(
     { length: 25 },
@@ -136,14 +135,14 @@ test('a node whose log conflicts with a fetched snapshot uses the snapshot only 
   };
   await tellUntil(
     { ...behind, tell },
-    () => node.lifecycle.runtime !== null && node.lifecycle.runtime !== before,
+    () => node.current.serving !== null && node.current.serving !== before,
   );
   expect(node.runtime.raft.status()).toMatchObject({
     last: { index: 25, term: 2 },
     commitIndex: 0,
     lastApplied: 0,
   });
-  await tellUntil({ ...behind, tell }, () => node.lifecycle.runtime?.machine.appliedIndex === 20);
+  await tellUntil({ ...behind, tell }, () => node.current.serving?.machine.appliedIndex === 20);
   expect(node.runtime.raft.status()).toMatchObject({
     base: { index: 20, term: 1 },
     last: { index: 20, term: 1 },
@@ -169,9 +168,9 @@ test('a node that continues from a snapshot deletes the one before it', async ()
   const disk = instantDisk();
   const behind = await laggingFollower(disk);
   const { node, leader } = behind;
-  await tellUntil(behind, () => node.lifecycle.runtime?.machine.appliedIndex === 20);
+  await tellUntil(behind, () => node.current.serving?.machine.appliedIndex === 20);
   leader.write(20);
-  await tellUntil(behind, () => node.lifecycle.runtime?.machine.appliedIndex === 40);
+  await tellUntil(behind, () => node.current.serving?.machine.appliedIndex === 40);
   await node.run(1);
   const files = [...disk.files.keys()].filter((name) => name.startsWith('snapshots/'));
   expect(files.map((name) => name.slice(0, 13))).toEqual(['snapshots/40-', 'snapshots/40-']);

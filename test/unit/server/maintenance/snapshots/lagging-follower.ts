@@ -19,17 +19,15 @@ export interface Behind {
 /** n2 leads a cluster of two in this term, and has compacted entries that n1 lacks. */
 export async function laggingFollower(disk = instantDisk(), term = 1): Promise<Behind> {
   const node = await SingleNode.open(['n1', 'n2'], disk);
-  const post = (message: PeerMessage): void =>
-    node.lifecycle.post({ type: 'peerMessages', peer: N2, messages: [message] });
+  const post = (message: PeerMessage): void => node.receive('n2', message);
   const leader = new SnapshotNode('n2', node.clock, instantDisk(), (_to, message) => post(message));
   leader.term = term;
   leader.membership = { voters: [N1, N2], outgoing: [], learners: [] };
   leader.durableTerm = term;
   leader.write(20);
   await node.until(() => leader.made.length === 1);
-  node.onPeerMessage = (_peer, message) => leader.snapshots.receive(N1, [message]);
+  node.onPeerMessage = (_peer, message) => leader.receive(N1, message);
   const tell = (): void => {
-    node.lifecycle.post({ type: 'peerUp', peer: N2, client: '' });
     const base = leader.store.manifests[0]?.last ?? expect.unreachable();
     const said = { from: N2, to: N1, term, base, readSeq: 0, sentAt: node.clock.now() };
     post({ type: 'raft', message: { type: 'installSnapshot', ...said } });

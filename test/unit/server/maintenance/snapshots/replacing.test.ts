@@ -9,13 +9,13 @@ test('a snapshot found corrupt at startup is replaced by one new snapshot that c
   const disk = instantDisk();
   const before = await SingleNode.leading(disk);
   await before.put('in the snapshot');
-  const taking = before.runtime.takeSnapshot('node');
+  const taking = before.takeSnapshot();
   await before.until(() => before.directory.snapshots.manifests.length === 1);
   const held = await taking;
   held.release();
   for (let puts = 0; puts < 20; puts += 1) await before.put('behind it');
   const committed = before.runtime.machine.appliedIndex - 1;
-  await before.lifecycle.close();
+  await before.close();
   await before.directory.close();
   disk.overwriteNow(`snapshots/${held.manifest.id}`, 9, Uint8Array.of(0xff));
 

@@ -1,12 +1,16 @@
 /** One node without ports, with a disk in memory and a manual clock. */
 
 import type { MemberId } from '../../../../../src/raft/contract/types.ts';
+import { PeerRouter } from '../../../../../src/server/cluster/peer-router.ts';
+import { Peers } from '../../../../../src/server/cluster/peers.ts';
 import { resolveSettings } from '../../../../../src/server/config/resolve.ts';
-import type { NodeRuntime } from '../../../../../src/server/node/node-runtime.ts';
-import { RuntimeLifecycle } from '../../../../../src/server/node/runtime-loader.ts';
+import type { PinnedSnapshot } from '../../../../../src/server/maintenance/snapshots/on-demand.ts';
+import { NodeRuntime, RuntimeSlot } from '../../../../../src/server/node/node-runtime.ts';
+import { RuntimeLoader } from '../../../../../src/server/node/runtime-loader.ts';
+import type { RuntimeDeps, RuntimeEvent } from '../../../../../src/server/node/runtime-types.ts';
 import { systemHost } from '../../../../../src/server/node/system-host.ts';
+import { RecentEvents } from '../../../../../src/server/runtime/events/recent-events.ts';
 import { type HostClock, type NodeHost } from '../../../../../src/server/runtime/host/node-host.ts';
-import { IncidentLog } from '../../../../../src/server/runtime/metrics/incident-log.ts';
 import {
   type DataDirectory,
   type DirectoryHandle,
@@ -16,7 +20,6 @@ import type { ServerMessage } from '../../../../../src/wire/messages/client-prot
 import type { Genesis, PeerMessage } from '../../../../../src/wire/messages/peer-protocol.ts';
 import { memberId } from '../../../../../src/wire/names/member-id.ts';
 import { encodeOperation } from '../../../../../src/wire/operations/operation-codec.ts';
-import { INITIAL_FEATURE_LEVEL } from '../../../../../src/wire/versions.ts';
 import { NEVER_FULL } from '../../../../support/client-memory.ts';
 import { newScheduler } from '../../../../support/scheduler.ts';
 import { put } from '../../../kv/store.ts';
@@ -24,6 +27,7 @@ import { type MemoryDisk, turn } from '../../../storage/memory-disk.ts';
 import { CHUNK_BYTES } from '../../../storage/memory-log.ts';
 import { CLUSTER_ID } from '../../../storage/snapshot-calls.ts';
 import { ManualClock } from '../../../transport/manual-clock.ts';
+import { PEER_MESSAGES } from '../../../wire/samples.ts';
 import { instantDisk } from './snapshot-nodes.ts';
 
 const INCARNATION = '1'.repeat(32);
@@ -46,7 +50,10 @@ const SNAPSHOT_LOG_BYTES = 64 * 1_024;
 export class SingleNode {
   readonly clock: ManualClock;
   readonly directory: DataDirectory;
-  readonly lifecycle: RuntimeLifecycle;
+  readonly current = new RuntimeSlot();
+  readonly peers: Peers;
+  readonly router: PeerRouter;
+  readonly #loader: RuntimeLoader;
   readonly logMessages: string[] = [];
   readonly failures: unknown[] = [];
   readonly losses: Error[] = [];
@@ -76,44 +83,90 @@ export class SingleNode {
       runtimeTuning: { checkInvariants: 'cheap' },
     };
     const log = { error: record, warn: record, info: record, debug: record };
-    this.lifecycle = new RuntimeLifecycle({
+    const { current } = this;
+    const recentEvents = new RecentEvents(log, host.clock, settings);
+    const peers = new Peers({
       settings,
-      genesis,
       directory,
       host,
+      recentEvents,
+      current,
+      admin: { authorize: () => Promise.resolve(), handle: unused, report: () => Promise.resolve('{}') },
+      bootstrapped: unused,
+      rejoin: unused,
+      failed: (error) => void this.failures.push(error),
+    });
+    peers.send = (peer, message) => this.onPeerMessage(peer, message);
+    this.peers = peers;
+    this.router = new PeerRouter({ owners: peers, current, clock, recentEvents, trace: undefined });
+    const deps: RuntimeDeps = {
+      settings,
+      host,
       log,
-      node: {
-        peers: {
-          membersChanged: () => {},
-          timeOfDay: () => null,
-          featureLevel: () => INITIAL_FEATURE_LEVEL,
-          send: (peer, message) => this.onPeerMessage(peer, message),
-        },
-        clients: {
-          memory: NEVER_FULL,
-          send: (_connection, message) => message.type !== 'changes' && this.toClient.push(message),
-          close: () => {},
-        },
-        dataLost: (why) => void this.losses.push(why),
-        voters: () => genesis.voters.map(({ id }) => memberNamed(id)),
-        incidents: new IncidentLog(),
-        scheduler: newScheduler(),
+      peers,
+      clients: {
+        memory: NEVER_FULL,
+        send: (_connection, message) => message.type !== 'changes' && this.toClient.push(message),
+        close: () => {},
         flush: () => {},
-        stopped: () => {},
-        freeBytes: () => this.freeBytes,
-        linked: new Map(),
-        interrupted: () => {
-          this.interruptions += 1;
-        },
-        failed: (error) => void this.failures.push(error),
+      },
+      incidents: recentEvents.incidents,
+      scheduler: newScheduler(),
+      disk: this,
+      report: (event) => this.#onRuntimeEvent(event),
+    };
+    this.#loader = new RuntimeLoader({
+      ...deps,
+      genesis,
+      directory,
+      start: (stores) => {
+        const runtime = new NodeRuntime(stores, deps);
+        current.running = runtime;
+        peers.rollbacks.onLogOpened(stores.log);
+        runtime.start();
+        return runtime;
       },
     });
+  }
+
+  #onRuntimeEvent(event: RuntimeEvent): void {
+    const { running } = this.current;
+    if (event.type === 'failed') this.failures.push(event.error);
+    if (event.type === 'dataLost') this.losses.push(event.error);
+    if (event.type !== 'snapshotFetched' || running === null) return;
+    running.halt();
+    this.current.running = null;
+    this.interruptions += 1;
+    this.#loader.replace(running, event.manifest);
+  }
+
+  /** Delivers one frame of the node `name`, which connects first if it has not yet. */
+  receive(name: string, ...frame: readonly PeerMessage[]): void {
+    if (this.peers.table.clientAddressOf(name) === null) {
+      this.router.onLinkUp(name, { ...PEER_MESSAGES.hello, nodeId: name, incarnation: INCARNATION });
+    }
+    this.router.onMessages(name, frame);
+  }
+
+  takeSnapshot(): Promise<PinnedSnapshot> {
+    return this.runtime.snapshots.take(this.runtime.machine.appliedIndex, 'node');
+  }
+
+  halt(): void {
+    this.#loader.halt();
+    this.current.running?.halt();
+  }
+
+  async close(): Promise<void> {
+    this.halt();
+    await this.#loader.idle;
+    await this.current.running?.close();
   }
 
   /** Returns a one-node cluster whose node is already the leader. */
   static async leading(disk: MemoryDisk = instantDisk()): Promise<SingleNode> {
     const node = await SingleNode.open(['n1'], disk);
-    await node.until(() => node.lifecycle.runtime?.loop.view.isLeader === true);
+    await node.until(() => node.current.serving?.loop.view.isLeader === true);
     return node;
   }
 
@@ -133,13 +186,13 @@ export class SingleNode {
     const genesis = genesisOf(voters);
     await directory.saveGenesis(genesis);
     const node = new SingleNode(directory, genesis, clock);
-    node.lifecycle.open();
-    await node.until(() => node.lifecycle.runtime !== null || node.lifecycle.repairReason !== null);
+    node.#loader.load();
+    await node.until(() => node.current.running !== null);
     return node;
   }
 
   get runtime(): NodeRuntime {
-    const { runtime } = this.lifecycle;
+    const runtime = this.current.serving;
     if (runtime === null) throw new Error('there is no core right now');
     return runtime;
   }
@@ -177,6 +230,10 @@ export class SingleNode {
     runtime.post({ type: 'clientMessages', connection, messages: [hello, write] });
     await this.until(() => this.toClient.some((each) => each.type === 'writeResponse' && each.id === id));
   }
+}
+
+function unused(): never {
+  throw new Error('not expected in this test');
 }
 
 function hostClock(clock: ManualClock): HostClock {

@@ -2,9 +2,11 @@
  * Nodes that only run the snapshots. Their code is real, with disks in memory and links that the test
  * controls.
  */
+
 import { expect } from 'vitest';
 
 import { ALL_IN_MEMORY, type MemoryOptions, type StateMachine } from '../../../../../src/kv/index.ts';
+import type { MemberId } from '../../../../../src/raft/contract/types.ts';
 import { BackgroundRateLimiter } from '../../../../../src/server/maintenance/snapshots/background-rate-limiter.ts';
 import { SnapshotInstaller } from '../../../../../src/server/maintenance/snapshots/installer.ts';
 import type { RestoredState } from '../../../../../src/server/maintenance/snapshots/restore.ts';
@@ -40,7 +42,7 @@ export class SnapshotNodes {
       this.sent.push({ from: id, to, message });
       // A link delivers in a separate turn.
       setImmediate(() => {
-        if (this.delivers(message, to)) this.#nodes.get(to)?.snapshots.receive(nodeId(id), [message]);
+        if (this.delivers(message, to)) this.#nodes.get(to)?.receive(nodeId(id), message);
       });
     };
     const node = new SnapshotNode(id, this.clock, disk, send, everyLogBytes);
@@ -123,7 +125,7 @@ export class SnapshotNode {
       state: { stateLimits: undefined, newMemory: () => memoryIn(this.memories) },
       warn: (message) => void this.warnings.push(message),
     });
-    // As `RuntimeLifecycle` does, this halts the snapshots for an installation, and opens them again if it
+    // As the node does, this halts the snapshots for an installation, and opens them again if it
     // fails.
     const install = async (manifest: SnapshotManifest): Promise<void> => {
       this.snapshots.halt();
@@ -157,9 +159,7 @@ export class SnapshotNode {
           isLowOnDisk: () => this.isLowOnDisk,
           isLowOnMemory: () => this.isLowOnMemory,
           durableTerm: () => this.durableTerm,
-          isUnconfirmed: () => this.isUnconfirmed,
-          hasUnresolvedMismatch: () => this.isUnconfirmed,
-          agreedIndex: () => this.agreedIndex,
+          comparison: this,
           randomSuffix: () => `${id.charCodeAt(1).toString(16)}${String((drawn += 1)).padStart(6, '0')}`,
         },
         {
@@ -177,6 +177,18 @@ export class SnapshotNode {
 
   get machine(): StateMachine {
     return this.data.machine;
+  }
+
+  get undecided(): string | null {
+    return this.isUnconfirmed ? 'the states differ' : null;
+  }
+
+  /** Ignores the messages that are not about snapshots. */
+  receive(from: MemberId, message: PeerMessage): void {
+    const { type } = message;
+    if (type === 'snapshotRequest' || type === 'snapshot' || type === 'partRequest' || type === 'part') {
+      this.snapshots.receive(from, message);
+    }
   }
 
   /** Applies `records` more puts, and counts enough log bytes to make a snapshot due. */

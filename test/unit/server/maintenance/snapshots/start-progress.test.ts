@@ -10,7 +10,7 @@ test('a slow start logs its progress every two seconds, and a fast one logs none
   await first.writeUntilSnapshotDue();
   await first.until(() => first.logMessages.includes('created a snapshot'));
   await first.run(2_100);
-  await first.lifecycle.close();
+  await first.close();
   await first.directory.close();
   expect(first.logMessages.filter((line) => line.startsWith('starting'))).toEqual([]);
 

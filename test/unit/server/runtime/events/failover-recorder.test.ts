@@ -15,6 +15,8 @@ import { Store } from '../../../kv/store.ts';
 class Node {
   readonly warnings: string[] = [];
   failing: 'reads' | 'writes' | null = null;
+  /** How long before each observation the leader's last message has arrived. */
+  silentMs = 0;
   readonly #store: Store;
   readonly #view: LeaderView;
   readonly #recorder: FailoverRecorder;
@@ -37,7 +39,6 @@ class Node {
       clock: { now: () => this.#now, schedule, endOfTurn: () => () => {} },
       wallNow: () => this.#now,
       log: { error: say, warn: say, info: say, debug: () => {} },
-      runtime: () => this.#runtime,
       client: machineClient({
         term: 1,
         revision: () => store.machine.revision,
@@ -58,10 +59,12 @@ class Node {
     const raft = {
       clusterTimeMs: this.#clusterTimeMs,
       commitIndex: 1,
+      leaderHeardAt: this.#now - this.silentMs,
       termsThrough: () => this.#terms.map((term) => ({ term, id: 0, from: 1 })),
       status: () => ({ base: { index: 0, term: 0 } }),
     };
     return {
+      isServing: true,
       raft,
       machine: { clusterTimeMs: 0, eventLog: this.#store.machine.eventLog },
       loop: { view: this.#view },
@@ -84,7 +87,11 @@ class Node {
     if (known !== null && this.failing !== 'reads') this.#terms = [...this.#terms.slice(-1), term];
     const role = known === this.#view.self ? 'leader' : 'follower';
     this.#view.update({ leader: known, term, role, isTransfer: mark === 'transfer' }, now);
-    for (this.#recorder.turn(this.#runtime); this.#tasks.length > 0; this.#recorder.turn(this.#runtime)) {
+    for (
+      this.#recorder.observe(this.#runtime);
+      this.#tasks.length > 0;
+      this.#recorder.observe(this.#runtime)
+    ) {
       this.#tasks.pop()?.();
       await new Promise(setImmediate);
     }
@@ -105,6 +112,15 @@ async function bereft(id: string, store?: Store): Promise<Node> {
   await node.sees(5_600, null, 1, 5_000);
   return node;
 }
+
+test("an outage begins with the leader's last message, although the node was observed only later", async () => {
+  const node = new Node('n2');
+  node.silentMs = 90;
+  await node.sees(5_090, 'n1', 1, 5_000);
+  await node.sees(5_600, null, 1, 5_000);
+  await node.sees(5_700, 'n2', 2, 5_000);
+  expect(node.records).toMatchObject([{ noticedMs: 600, electedMs: 700 }]);
+});
 
 test('a new leader records the failover once, with times measured from the last message of the old leader', async () => {
   const store = new Store();

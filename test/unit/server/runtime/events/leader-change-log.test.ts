@@ -84,9 +84,9 @@ it('a starting node logs once if it finds no leader', () => {
   const say = (_: object, message: string): void => void lines.push(message);
   const reports = new LeaderChangeLog();
   const view = new LeaderView(asMemberId('n1'), 0);
-  for (const now of [5, 9_000, 10_006, 20_000]) {
-    reports.logLeaderChange(view, { error: say, warn: say, info: say, debug: say }, now);
-  }
+  const log = { error: say, warn: say, info: say, debug: say };
+  reports.logLeaderChange(view, log, 5);
+  for (const now of [5, 9_000, 10_006, 20_000]) reports.warnIfNoFirstLeader(log, now);
   expect(lines).toHaveLength(1);
   expect(lines[0]).toContain('no leader yet');
 });

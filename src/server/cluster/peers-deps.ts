@@ -1,0 +1,25 @@
+import type { Genesis } from '../../wire/messages/peer-protocol.ts';
+import type { NodeSettings } from '../config/settings.ts';
+import type { CurrentRuntime } from '../runtime/contract/active-runtime.ts';
+import type { RecentEvents } from '../runtime/events/recent-events.ts';
+import type { NodeDirectory, NodeHost } from '../runtime/host/node-host.ts';
+import type { LeaderTasks } from './members/leader-requests.ts';
+import type { PeerRuntime } from './peer-router.ts';
+import type { RelayDeps } from './relay.ts';
+
+/** What `Peers` and its parts are given by the node. */
+export interface PeersDeps {
+  readonly settings: NodeSettings;
+  readonly directory: NodeDirectory;
+  readonly host: NodeHost;
+  readonly recentEvents: RecentEvents;
+  readonly current: CurrentRuntime<PeerRuntime>;
+  /** Carries out the administrative requests of peers. */
+  readonly admin: LeaderTasks & Pick<RelayDeps, 'report'>;
+  /** Called once, when the cluster's genesis record (cluster id and first voters) is durable on this node. */
+  readonly bootstrapped: (genesis: Genesis) => void;
+  /** Closes these peers and the runtime, changes the data directory with `work`, and joins the cluster again. */
+  readonly rejoin: (work: () => Promise<void>) => void;
+  /** Called on a fatal error: this node can never join the cluster, or its disk has failed. */
+  readonly failed: (error: unknown) => void;
+}
