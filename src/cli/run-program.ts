@@ -2,7 +2,7 @@
 import { type Command, CommanderError } from 'commander';
 
 import { shellQuote } from '../base/printable.ts';
-import { PACKAGE_VERSION } from '../server/runtime/host/package-files.ts';
+import { PACKAGE_VERSION } from '../server/host/package-files.ts';
 import { QuorateError } from '../wire/errors.ts';
 import { stripUrlCredentials } from '../wire/names/endpoints.ts';
 import { RESTORE_ONCE_HINT } from '../wire/restore-hints.ts';

@@ -3,9 +3,9 @@ import { AuthFailureLog } from '../../src/server/access/authentication/auth-fail
 import { Authenticator } from '../../src/server/access/authentication/authenticator.ts';
 import { NodeAccess } from '../../src/server/access/authentication/node-access.ts';
 import { hashToken } from '../../src/server/access/authentication/tokens.ts';
+import type { AuditSink } from '../../src/server/host/audit.ts';
+import type { Logger } from '../../src/server/host/logger.ts';
 import { systemHost } from '../../src/server/node/system-host.ts';
-import type { AuditSink } from '../../src/server/runtime/host/audit.ts';
-import type { Logger } from '../../src/server/runtime/host/logger.ts';
 import { accessStateOf } from './access-rules.ts';
 
 const SILENT: Logger = { error: () => {}, warn: () => {}, info: () => {}, debug: () => {} };

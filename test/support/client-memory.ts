@@ -1,7 +1,7 @@
 import { systemClock } from '../../src/base/system-clock.ts';
 import { maxUnsentBytes } from '../../src/server/config/memory-limits.ts';
+import type { ResponseMemory } from '../../src/server/contract/loop-types.ts';
 import { ClientMemory } from '../../src/server/loop/clients/client-memory.ts';
-import type { ResponseMemory } from '../../src/server/runtime/contract/loop-types.ts';
 import { DEFAULT_LIMITS } from '../../src/wire/node-defaults.ts';
 
 /** Memory that is never full. */

@@ -1,11 +1,11 @@
 import type { StateMachine } from '../../src/kv/state-machine.ts';
 import { NodeAccess } from '../../src/server/access/authentication/node-access.ts';
+import { RecentEvents } from '../../src/server/activity/recent-events.ts';
 import { NodeAdmin } from '../../src/server/admin/node-admin.ts';
 import type { AdminRuntime, NodeAdminDeps } from '../../src/server/admin/node-admin-deps.ts';
+import { LeaderView } from '../../src/server/contract/leader-view.ts';
+import { NodeMetrics } from '../../src/server/metrics/node-metrics.ts';
 import { systemHost } from '../../src/server/node/system-host.ts';
-import { LeaderView } from '../../src/server/runtime/contract/leader-view.ts';
-import { RecentEvents } from '../../src/server/runtime/events/recent-events.ts';
-import { NodeMetrics } from '../../src/server/runtime/metrics/node-metrics.ts';
 import { QuorateError } from '../../src/wire/errors.ts';
 import { asMemberId } from '../../src/wire/names/member-id.ts';
 import { DEFAULT_LIMITS } from '../../src/wire/node-defaults.ts';

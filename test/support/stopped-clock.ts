@@ -1,4 +1,4 @@
-import type { HostClock } from '../../src/server/runtime/host/node-host.ts';
+import type { HostClock } from '../../src/server/host/node-host.ts';
 
 /** A clock whose time stands still. Without `endOfTurn`, no event-loop turn ends either. */
 export function stoppedClock(endOfTurn: HostClock['endOfTurn'] = () => () => {}): HostClock {

@@ -5,7 +5,7 @@ import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 
-import { CODE_DIRECTORY } from '../../server/runtime/host/package-files.ts';
+import { CODE_DIRECTORY } from '../../server/host/package-files.ts';
 import { type PlannedNode, SETTINGS_FILE } from './node-settings.ts';
 import type { CertificateOwner } from './owners.ts';
 

@@ -18,7 +18,7 @@ import { LocalArchiveDirectory } from '../../restore/archive/local-directory.ts'
 import { RestorabilityCheck } from '../../restore/archive/restorability-check.ts';
 import { deleteOldFiles } from '../../restore/archive/retention.ts';
 import type { SnapshotManifest } from '../../restore/backups/new-cluster.ts';
-import { PACKAGE_VERSION } from '../../server/runtime/host/package-files.ts';
+import { PACKAGE_VERSION } from '../../server/host/package-files.ts';
 import { errorWithHint, QuorateError } from '../../wire/errors.ts';
 import { withKeepAlive } from '../cluster/connection.ts';
 import { ClusterReportPoller } from '../cluster/follow-cluster.ts';

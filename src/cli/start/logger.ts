@@ -8,7 +8,7 @@ import { WriteStream as Terminal } from 'node:tty';
 import { inspect } from 'node:util';
 import type { Logger } from 'pino';
 
-import { createLogger, type LogSettings } from '../../server/runtime/host/json-logger.ts';
+import { createLogger, type LogSettings } from '../../server/host/json-logger.ts';
 import { bufferedChunksOf, makeNonBlocking } from '../../transport/node-internals/streams.ts';
 import { messageOf } from '../../wire/thrown.ts';
 import { unescaped } from '../terminal/escaping-stream.ts';

@@ -3,9 +3,9 @@ import { randomBytes } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 
 import type { StateMachine } from '../../kv/index.ts';
+import { restoredFromOf } from '../../server/event-log/restore-origin.ts';
 import { encodeChunks } from '../../server/maintenance/snapshots/chunks.ts';
 import { type BackupManifest, encodeBackup } from '../../server/recovery/backup-file.ts';
-import { restoredFromOf } from '../../server/runtime/events/restore-origin.ts';
 import { SNAPSHOT_CHUNK_BYTES } from '../../storage/index.ts';
 
 /**

@@ -11,6 +11,7 @@ import path from 'node:path';
 
 import { systemClock } from '../../base/system-clock.ts';
 import type { AccessRules } from '../../kv/access/rules.ts';
+import { recordRestoreOrigin } from '../../server/event-log/restore-origin.ts';
 import { SnapshotDecoder, type StateOptions } from '../../server/maintenance/snapshots/chunks.ts';
 import type { BackupManifest } from '../../server/recovery/backup-file.ts';
 import {
@@ -18,7 +19,6 @@ import {
   type RestoreOptions,
   restoreIntoDirectories,
 } from '../../server/recovery/restored-directories.ts';
-import { recordRestoreOrigin } from '../../server/runtime/events/restore-origin.ts';
 import { type DataDirectory, openDataDirectory, type SnapshotManifest } from '../../storage/index.ts';
 import type { PeerEndpoint } from '../../transport/index.ts';
 import { withScratchFile } from '../inspection/offline-state.ts';

@@ -1,9 +1,9 @@
 import type { KvClient } from '../../api/local-client.ts';
 import type { EventLogRecord } from '../../kv/event-log/event-log-table.ts';
-import { BackupJobs } from '../runtime/events/backup-jobs.ts';
-import { nextBackupSchedule } from '../runtime/events/backup-schedule.ts';
-import { writeToEventLog } from '../runtime/events/event-log.ts';
-import { NO_BACKUP_AT_MS, restoredFromOf } from '../runtime/events/restore-origin.ts';
+import { nextBackupSchedule } from '../event-log/backup-schedule.ts';
+import { writeToEventLog } from '../event-log/event-log.ts';
+import { NO_BACKUP_AT_MS, restoredFromOf } from '../event-log/restore-origin.ts';
+import { BackupJobs } from './backup-jobs.ts';
 import type { NodeAdminDeps } from './node-admin-deps.ts';
 
 const RECORD_TIMEOUT_MS = 10_000;

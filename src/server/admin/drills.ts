@@ -11,9 +11,9 @@ import type { StateMachine } from '../../kv/state-machine.ts';
 import type { PeerStatus } from '../../raft/status.ts';
 import { type ErrorDetails, QuorateError } from '../../wire/errors.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
-import type { CurrentRuntime } from '../runtime/contract/active-runtime.ts';
-import { writeToEventLog } from '../runtime/events/event-log.ts';
-import type { FaultInjector } from '../runtime/host/faults.ts';
+import type { CurrentRuntime } from '../contract/active-runtime.ts';
+import { writeToEventLog } from '../event-log/event-log.ts';
+import type { FaultInjector } from '../host/faults.ts';
 
 /**
  * The minimum time between the starts of two drills (failover tests), even if the leader has changed in

@@ -5,7 +5,7 @@
 import type { EventLog, EventLogRecord } from '../../kv/event-log/event-log-table.ts';
 import { MAX_EVENT_LOG_DETAILS_BYTES } from '../../ops/event-log.ts';
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
-import { parseEventDetails, writeToEventLog } from '../runtime/events/event-log.ts';
+import { parseEventDetails, writeToEventLog } from '../event-log/event-log.ts';
 import type { RouteHandler } from './handler.ts';
 import type { NodeAdmin } from './node-admin.ts';
 

@@ -6,9 +6,9 @@
 import type { Clock, Millis } from '../../base/clock.ts';
 import type { DialedSocket, FrameSocket } from '../../transport/index.ts';
 import type { NodeSettings } from '../config/settings.ts';
-import type { FaultInjector } from '../runtime/host/faults.ts';
-import type { Logger } from '../runtime/host/logger.ts';
-import type { NodeHost } from '../runtime/host/node-host.ts';
+import type { FaultInjector } from '../host/faults.ts';
+import type { Logger } from '../host/logger.ts';
+import type { NodeHost } from '../host/node-host.ts';
 
 /** Wraps `host` so that drills (failover tests) can pause the node or cut its peer connections. */
 export function withFaults(host: NodeHost, settings: NodeSettings, log: Logger): NodeHost {

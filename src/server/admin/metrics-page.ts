@@ -2,10 +2,10 @@
 import type { Millis } from '../../base/clock.ts';
 import type { SenderIdentity } from '../../kv/contract/principal.ts';
 import type { QueueDepths } from '../../kv/queues/queue-depths.ts';
-import { knownClusterTimeOf } from '../runtime/contract/active-runtime.ts';
-import { formatMetrics } from '../runtime/metrics/exposition.ts';
-import { NodeMetrics } from '../runtime/metrics/node-metrics.ts';
-import { readProcessStats } from '../runtime/metrics/process-stats.ts';
+import { knownClusterTimeOf } from '../contract/active-runtime.ts';
+import { formatMetrics } from '../metrics/exposition.ts';
+import { NodeMetrics } from '../metrics/node-metrics.ts';
+import { readProcessStats } from '../metrics/process-stats.ts';
 import { collectMetrics } from '../status/metric-definitions.ts';
 import { queueMetrics } from '../status/queue-metrics.ts';
 import type { BackupRecords } from './backup-records.ts';

@@ -1,4 +1,4 @@
-import { knownClusterTimeOf } from '../runtime/contract/active-runtime.ts';
+import { knownClusterTimeOf } from '../contract/active-runtime.ts';
 import type { RouteHandler } from './handler.ts';
 
 /**

@@ -5,8 +5,8 @@ import type { JoinRequest, PeerMessage } from '../../wire/messages/peer-protocol
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import { memberId } from '../../wire/names/member-id.ts';
 import { isName } from '../config/setting-kinds.ts';
-import type { CurrentRuntime } from '../runtime/contract/active-runtime.ts';
-import type { HostClock, NodeDirectory } from '../runtime/host/node-host.ts';
+import type { CurrentRuntime } from '../contract/active-runtime.ts';
+import type { HostClock, NodeDirectory } from '../host/node-host.ts';
 import { CopyDetector, type NodeCopy } from './divergence/copy-detector.ts';
 import type { ForkDetector } from './divergence/fork-detector.ts';
 import type { ClusterMembers } from './members/cluster-members.ts';

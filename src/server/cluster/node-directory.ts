@@ -4,7 +4,7 @@ import type { IdentityRecord } from '../../storage/index.ts';
 import { errorWithHint, type QuorateError } from '../../wire/errors.ts';
 import type { Genesis } from '../../wire/messages/peer-protocol.ts';
 import type { NodeSettings } from '../config/settings.ts';
-import type { NodeDirectory, NodeHost } from '../runtime/host/node-host.ts';
+import type { NodeDirectory, NodeHost } from '../host/node-host.ts';
 import { checkStandaloneDirectory } from './members/standalone.ts';
 
 /**

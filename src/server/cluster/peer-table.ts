@@ -2,7 +2,7 @@
 import type { Clock, Millis } from '../../base/clock.ts';
 import type { MemberId } from '../../raft/contract/types.ts';
 import type { NamedAddress } from '../../wire/messages/peer-protocol.ts';
-import type { NodeDirectory } from '../runtime/host/node-host.ts';
+import type { NodeDirectory } from '../host/node-host.ts';
 
 interface PeerConnection {
   /** The member id, which identifies the node's data directory. */

@@ -1,8 +1,8 @@
 import type { Genesis } from '../../wire/messages/peer-protocol.ts';
+import type { RecentEvents } from '../activity/recent-events.ts';
 import type { NodeSettings } from '../config/settings.ts';
-import type { CurrentRuntime } from '../runtime/contract/active-runtime.ts';
-import type { RecentEvents } from '../runtime/events/recent-events.ts';
-import type { NodeDirectory, NodeHost } from '../runtime/host/node-host.ts';
+import type { CurrentRuntime } from '../contract/active-runtime.ts';
+import type { NodeDirectory, NodeHost } from '../host/node-host.ts';
 import type { LeaderTasks } from './members/leader-requests.ts';
 import type { PeerRuntime } from './peer-router.ts';
 import type { RelayDeps } from './relay.ts';

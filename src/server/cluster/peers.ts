@@ -14,11 +14,11 @@ import type { JoinRequest, PeerMessage } from '../../wire/messages/peer-protocol
 import { formatEndpoint, parseEndpoint } from '../../wire/names/endpoints.ts';
 import { memberId, nodeNameOf } from '../../wire/names/member-id.ts';
 import { FEATURE_LEVELS, releaseForFeatureLevel } from '../../wire/versions.ts';
+import type { PeerEffects } from '../contract/loop-types.ts';
+import type { AuthenticatedPeer } from '../host/listening.ts';
+import { createDecisionLogger } from '../host/logger.ts';
 import { StateComparison } from '../maintenance/integrity/state-comparison.ts';
-import type { PeerEffects } from '../runtime/contract/loop-types.ts';
-import type { AuthenticatedPeer } from '../runtime/host/listening.ts';
-import { createDecisionLogger } from '../runtime/host/logger.ts';
-import { PeerMetrics, type PeerTraffic } from '../runtime/metrics/peer-metrics.ts';
+import { PeerMetrics, type PeerTraffic } from '../metrics/peer-metrics.ts';
 import { BootstrapRunner } from './bootstrap/bootstrap-runner.ts';
 import { type Fork, ForkDetector } from './divergence/fork-detector.ts';
 import { RollbackDetector } from './divergence/rollback-detector.ts';

@@ -16,7 +16,7 @@ import {
   type RouteCall,
 } from '../../wire/messages/peer-protocol.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
-import type { HostClock } from '../runtime/host/node-host.ts';
+import type { HostClock } from '../host/node-host.ts';
 import { errorToFailure, failureToError } from './members/leader-requests.ts';
 
 /**

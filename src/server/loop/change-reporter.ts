@@ -6,8 +6,8 @@ import type { Millis } from '../../base/clock.ts';
 import type { AccessState } from '../../kv/access/access-state.ts';
 import type { LogPosition, Term } from '../../raft/contract/types.ts';
 import type { Raft } from '../../raft/raft.ts';
-import type { LeaderView } from '../runtime/contract/leader-view.ts';
-import type { LeaderKnowledge, LoopDeps, ReadyState } from '../runtime/contract/loop-types.ts';
+import type { LeaderView } from '../contract/leader-view.ts';
+import type { LeaderKnowledge, LoopDeps, ReadyState } from '../contract/loop-types.ts';
 import { readyStateOf } from '../status/readiness.ts';
 import type { NoLeaderTimeout } from './clients/no-leader-timeout.ts';
 

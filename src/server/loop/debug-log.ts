@@ -5,7 +5,7 @@ import type { ApiResponse } from '../../api/connection.ts';
 import type { DecisionLogger, EffectiveMembership } from '../../raft/contract/io.ts';
 import type { MemberId } from '../../raft/contract/types.ts';
 import { incarnationOf, nodeNameOf } from '../../wire/names/member-id.ts';
-import type { ConnectionId, LoopEvent } from '../runtime/contract/loop-types.ts';
+import type { ConnectionId, LoopEvent } from '../contract/loop-types.ts';
 
 export function traceRequests(trace: DecisionLogger, event: LoopEvent): void {
   if (event.type !== 'clientMessages') return;

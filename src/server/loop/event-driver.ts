@@ -5,9 +5,9 @@
  * If the loop runs late, the driver first tells it that the process was paused.
  */
 import type { Cancel, Millis } from '../../base/clock.ts';
-import type { LoopEvent } from '../runtime/contract/loop-types.ts';
-import type { HostClock } from '../runtime/host/node-host.ts';
-import type { StageTimer } from '../runtime/metrics/stage-timer.ts';
+import type { LoopEvent } from '../contract/loop-types.ts';
+import type { HostClock } from '../host/node-host.ts';
+import type { StageTimer } from '../metrics/stage-timer.ts';
 import type { NodeLoop } from './node-loop.ts';
 import { PauseDetector } from './pause-detector.ts';
 

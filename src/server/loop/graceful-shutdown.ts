@@ -4,8 +4,8 @@
  */
 import type { Millis } from '../../base/clock.ts';
 import type { RaftResult } from '../../raft/contract/io.ts';
-import type { LeaderView } from '../runtime/contract/leader-view.ts';
-import type { LoopDeps } from '../runtime/contract/loop-types.ts';
+import type { LeaderView } from '../contract/leader-view.ts';
+import type { LoopDeps } from '../contract/loop-types.ts';
 import type { Timer, TimerQueue } from '../scheduling/timer-queue.ts';
 import type { ClientConnections } from './clients/connections.ts';
 import type { TransferRequests } from './leader/transfer-requests.ts';

@@ -7,8 +7,8 @@ import type { EncodedRequest } from '../../wire/log/envelope.ts';
 import type { ForwardResult } from '../../wire/messages/peer-protocol.ts';
 import { checkWriteRequest } from '../access/authorization/request-checks.ts';
 import type { NodeLimits } from '../config/settings.ts';
+import type { LoopDeps, LoopMessage } from '../contract/loop-types.ts';
 import type { PressureTracker } from '../maintenance/space/pressure-tracker.ts';
-import type { LoopDeps, LoopMessage } from '../runtime/contract/loop-types.ts';
 import type { ReadPath } from './reads/read-path.ts';
 import type { WritePath } from './writes/write-path.ts';
 

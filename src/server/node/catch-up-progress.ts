@@ -2,7 +2,7 @@
 import type { Millis } from '../../base/clock.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
 import type { Raft } from '../../raft/raft.ts';
-import type { Logger } from '../runtime/host/logger.ts';
+import type { Logger } from '../host/logger.ts';
 import { PROGRESS_INTERVAL_MS } from './start-progress.ts';
 
 export class CatchUpProgress {

@@ -1,7 +1,8 @@
 /** Connects a runtime to the node's clients. At the log level `trace`, each response is logged. */
+
+import { createDecisionLogger, type Logger } from '../host/logger.ts';
+import type { LoopObserver } from '../host/node-host.ts';
 import { traceResponse } from '../loop/debug-log.ts';
-import { createDecisionLogger, type Logger } from '../runtime/host/logger.ts';
-import type { LoopObserver } from '../runtime/host/node-host.ts';
 import type { ClientServices } from './client-services.ts';
 import type { RuntimeDeps } from './runtime-types.ts';
 

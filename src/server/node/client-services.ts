@@ -2,11 +2,11 @@
 import { maxClientFrameBytes } from '../../wire/defaults.ts';
 import { maxUnsentBytes } from '../config/memory-limits.ts';
 import type { NodeLimits } from '../config/settings.ts';
+import type { LoopEvent } from '../contract/loop-types.ts';
+import type { NodeHost } from '../host/node-host.ts';
 import { ClientMemory } from '../loop/clients/client-memory.ts';
 import { ClientPort } from '../loop/clients/client-port.ts';
 import { FrameReceiver } from '../protocols/websocket/frame-receiver.ts';
-import type { LoopEvent } from '../runtime/contract/loop-types.ts';
-import type { NodeHost } from '../runtime/host/node-host.ts';
 import { Scheduler } from '../scheduling/scheduler.ts';
 
 export interface ClientServices {

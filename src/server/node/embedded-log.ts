@@ -3,7 +3,7 @@ import { Writable } from 'node:stream';
 
 import { errorWithHint } from '../../wire/errors.ts';
 import type { NodeSettings } from '../config/settings.ts';
-import type { Logger } from '../runtime/host/logger.ts';
+import type { Logger } from '../host/logger.ts';
 
 const LEVELS = ['error', 'warn', 'info', 'debug'] as const;
 const ignore = (): void => {};
@@ -25,7 +25,7 @@ export function checkLogOptions(log: unknown, logLevel: unknown): void {
 /** Returns a logger that writes JSON lines to standard error. A silent node does not load pino. */
 export async function openStderrLog(settings: Pick<NodeSettings, 'id' | 'logLevel'>): Promise<Logger> {
   if (settings.logLevel === 'silent') return SILENT;
-  const { createLogger } = await import('../runtime/host/json-logger.ts');
+  const { createLogger } = await import('../host/json-logger.ts');
   // The logger adds a listener to its stream. On `process.stderr` that listener would outlive the node.
   const stream = new Writable({ write: (line, _encoding, done) => process.stderr.write(line, () => done()) });
   return createLogger(settings, stream);

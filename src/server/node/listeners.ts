@@ -12,13 +12,13 @@ import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL } from '../../wire/http/handshake.
 import type { NodeCertificates } from '../access/certificates/node-certificates.ts';
 import { rejectExposedPorts } from '../config/resolve.ts';
 import type { NodeSettings } from '../config/settings.ts';
-import { acceptsAnyHost, ClientGate, rejectUnknownPath } from '../protocols/client-gate.ts';
 import type {
   AuthenticateCall,
   AuthenticationService,
   BoundListeners,
   ListenerHandlers,
-} from '../runtime/host/listening.ts';
+} from '../host/listening.ts';
+import { acceptsAnyHost, ClientGate, rejectUnknownPath } from '../protocols/client-gate.ts';
 
 /** How often the ports look for credentials that have expired, and renew the login tokens that are in use. */
 const EXPIRY_CHECK_MS = 1_000;

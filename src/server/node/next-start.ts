@@ -15,9 +15,9 @@ import { sharedSettings } from '../cluster/members/link-options.ts';
 import { checkSettingsMatchDirectory } from '../cluster/node-directory.ts';
 import { listenAddressesOf } from '../config/resolve.ts';
 import type { NodeSettings } from '../config/settings.ts';
+import type { Logger } from '../host/logger.ts';
+import type { RunningNodeInfo } from '../host/node-host.ts';
 import { isDiskLow } from '../maintenance/space/disk-thresholds.ts';
-import type { Logger } from '../runtime/host/logger.ts';
-import type { RunningNodeInfo } from '../runtime/host/node-host.ts';
 import { missingTlsError } from './node-errors.ts';
 import { systemHost } from './system-host.ts';
 

@@ -6,7 +6,7 @@ import { errorWithHint, QuorateError, wrapError } from '../../wire/errors.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import { newCertificatesHint } from '../config/start-hints.ts';
-import type { Logger } from '../runtime/host/logger.ts';
+import type { Logger } from '../host/logger.ts';
 
 /** Returns the reason for a failure as a QuorateError. */
 export function asQuorateError(cause: unknown): QuorateError {

@@ -9,7 +9,7 @@
  * The phase that operators see is derived from the state and its parts (node-condition.ts).
  */
 import type { Peers } from '../cluster/peers.ts';
-import type { NodeDirectory } from '../runtime/host/node-host.ts';
+import type { NodeDirectory } from '../host/node-host.ts';
 import type { RuntimeLoader } from './runtime-loader.ts';
 
 export interface MemberParts {

@@ -4,10 +4,10 @@ import type { LogFetch, LogWrite } from '../../raft/contract/io.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
 import type { RaftStatus } from '../../raft/status.ts';
 import type { LogStore } from '../../storage/index.ts';
-import type { LoopEvent } from '../runtime/contract/loop-types.ts';
-import type { HostClock } from '../runtime/host/node-host.ts';
-import type { IncidentLog } from '../runtime/metrics/incident-log.ts';
-import type { NodeMetrics } from '../runtime/metrics/node-metrics.ts';
+import type { LoopEvent } from '../contract/loop-types.ts';
+import type { HostClock } from '../host/node-host.ts';
+import type { IncidentLog } from '../metrics/incident-log.ts';
+import type { NodeMetrics } from '../metrics/node-metrics.ts';
 
 interface RaftStorageParts {
   readonly log: LogStore;

@@ -7,10 +7,10 @@ import { leaderRankOf } from '../../wire/names/zones.ts';
 import { parseKeyRange } from '../config/key-patterns.ts';
 import { runtimeTuning } from '../config/runtime-tuning.ts';
 import type { NodeSettings } from '../config/settings.ts';
-import type { NodeLoopOptions } from '../runtime/contract/loop-types.ts';
-import { createDecisionLogger } from '../runtime/host/logger.ts';
-import { type NodeHost, randomUint32 } from '../runtime/host/node-host.ts';
-import type { NodeMetrics } from '../runtime/metrics/node-metrics.ts';
+import type { NodeLoopOptions } from '../contract/loop-types.ts';
+import { createDecisionLogger } from '../host/logger.ts';
+import { type NodeHost, randomUint32 } from '../host/node-host.ts';
+import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { RuntimeDeps, RuntimeStores } from './runtime-types.ts';
 
 export function buildRaftOptions({ self }: RuntimeStores, { settings, host, log }: RuntimeDeps): RaftOptions {

@@ -1,13 +1,13 @@
 /** Connects the snapshots of a runtime to its loop, its log and its peers. */
 import type { Raft } from '../../raft/raft.ts';
+import type { ActiveRuntime } from '../contract/active-runtime.ts';
+import { createDecisionLogger } from '../host/logger.ts';
+import { randomUint32 } from '../host/node-host.ts';
 import type { NodeLoop } from '../loop/node-loop.ts';
 import { BackgroundRateLimiter } from '../maintenance/snapshots/background-rate-limiter.ts';
 import type { AppliedLogState } from '../maintenance/snapshots/builder.ts';
 import { Snapshots } from '../maintenance/snapshots/snapshots.ts';
 import { isDiskLow, maxSnapshotBytes } from '../maintenance/space/disk-thresholds.ts';
-import type { ActiveRuntime } from '../runtime/contract/active-runtime.ts';
-import { createDecisionLogger } from '../runtime/host/logger.ts';
-import { randomUint32 } from '../runtime/host/node-host.ts';
 import type { RuntimeDeps, RuntimeStores } from './runtime-types.ts';
 
 export function createSnapshots(

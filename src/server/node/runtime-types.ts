@@ -4,13 +4,13 @@ import type { LogStore, SnapshotStore } from '../../storage/index.ts';
 import type { QuorateError } from '../../wire/errors.ts';
 import type { Genesis, SnapshotManifest } from '../../wire/messages/peer-protocol.ts';
 import type { NodeSettings } from '../config/settings.ts';
+import type { ClientEffects, LoopChange, PeerEffects } from '../contract/loop-types.ts';
+import type { Logger } from '../host/logger.ts';
+import type { NodeHost } from '../host/node-host.ts';
 import type { StateComparison } from '../maintenance/integrity/state-comparison.ts';
 import type { SnapshotInstaller } from '../maintenance/snapshots/installer.ts';
 import type { RestoredState } from '../maintenance/snapshots/restore.ts';
-import type { ClientEffects, LoopChange, PeerEffects } from '../runtime/contract/loop-types.ts';
-import type { Logger } from '../runtime/host/logger.ts';
-import type { NodeHost } from '../runtime/host/node-host.ts';
-import type { IncidentLog } from '../runtime/metrics/incident-log.ts';
+import type { IncidentLog } from '../metrics/incident-log.ts';
 import type { Scheduler } from '../scheduling/scheduler.ts';
 
 /** All that a runtime tells its node. `RunningNode.#onRuntimeEvent` handles each. */

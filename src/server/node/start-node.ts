@@ -10,9 +10,9 @@ import { FREE_PORT, withBoundPorts } from '../config/bound-ports.ts';
 import { resolveForHost } from '../config/host-memory.ts';
 import type { NodeSettingOptions } from '../config/setting-options.ts';
 import type { NodeSettings } from '../config/settings.ts';
+import type { Logger } from '../host/logger.ts';
 import type { RunningNode } from '../node/node.ts';
 import { openNode } from '../node/open-node.ts';
-import type { Logger } from '../runtime/host/logger.ts';
 import { bootstrapAndAwaitReady } from './bootstrap.ts';
 import { checkLogOptions, openStderrLog } from './embedded-log.ts';
 

@@ -1,7 +1,7 @@
 /** Logs how far a slow start has come. */
 
-import type { Logger } from '../runtime/host/logger.ts';
-import type { HostClock } from '../runtime/host/node-host.ts';
+import type { Logger } from '../host/logger.ts';
+import type { HostClock } from '../host/node-host.ts';
 
 export const PROGRESS_INTERVAL_MS = 2_000;
 

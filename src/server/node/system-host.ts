@@ -11,10 +11,10 @@ import { ALL_IN_MEMORY, VALUE_BLOCK_BYTES } from '../../kv/rows/memory-options.t
 import { openDataDirectory, readAccessFile, ScratchFile } from '../../storage/index.ts';
 import { dialWebSocket } from '../../transport/index.ts';
 import type { NodeCertificates } from '../access/certificates/node-certificates.ts';
+import type { HostClock, NodeHost } from '../host/node-host.ts';
 import { freeDiskBytes } from '../maintenance/space/free-bytes.ts';
 import { V8HeapMeter } from '../maintenance/space/heap-meter.ts';
 import { maxOpenFiles } from '../maintenance/space/open-file-limit.ts';
-import type { HostClock, NodeHost } from '../runtime/host/node-host.ts';
 import { bindPorts } from './listeners.ts';
 
 /**

@@ -26,7 +26,7 @@ import { TLS_PROBE_TARGET } from '../../wire/http/handshake.ts';
 import { anonymousIdentity, UNKNOWN_RENEWAL } from '../access/authentication/authenticator.ts';
 import { CORRUPT_RULES } from '../access/authentication/node-access.ts';
 import { extractToken, parsePasswordToken } from '../access/authentication/tokens.ts';
-import type { AuthenticationService, ClientIdentity } from '../runtime/host/listening.ts';
+import type { AuthenticationService, ClientIdentity } from '../host/listening.ts';
 import { CONSOLE_PATHS } from './http/console-files.ts';
 import { CHECK_PATHS } from './http/probes.ts';
 import { HttpTarget } from './http/request-target.ts';

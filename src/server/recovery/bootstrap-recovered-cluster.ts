@@ -23,11 +23,11 @@ import { genesisMembership } from '../cluster/members/genesis-members.ts';
 import { localPeerAddress } from '../cluster/members/link-options.ts';
 import { MAX_MEMBERS } from '../config/setting-kinds.ts';
 import type { NodeSettings } from '../config/settings.ts';
+import { toEventLogWrite } from '../event-log/event-log.ts';
+import type { FailoverRecord } from '../event-log/failover-recorder.ts';
+import type { Logger } from '../host/logger.ts';
+import type { NodeDirectory, NodeHost } from '../host/node-host.ts';
 import { applyEntry, restoreState, stateOptions } from '../maintenance/snapshots/restore.ts';
-import { toEventLogWrite } from '../runtime/events/event-log.ts';
-import type { FailoverRecord } from '../runtime/events/failover-recorder.ts';
-import type { Logger } from '../runtime/host/logger.ts';
-import type { NodeDirectory, NodeHost } from '../runtime/host/node-host.ts';
 import { firstRevision, writeInitialSnapshot } from './restored-directories.ts';
 import type { BootstrapStep } from './steps.ts';
 

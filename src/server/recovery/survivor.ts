@@ -32,10 +32,10 @@ import { nodeNamesOf } from '../cluster/members/membership-plans.ts';
 import { isAddress } from '../cluster/members/peer-address.ts';
 import { type PeerPoll, recoveryBlocker } from '../cluster/members/peer-statuses.ts';
 import type { NodeSettings } from '../config/settings.ts';
-import type { CurrentRuntime } from '../runtime/contract/active-runtime.ts';
-import type { LeaderView } from '../runtime/contract/leader-view.ts';
-import type { Logger } from '../runtime/host/logger.ts';
-import type { NodeDirectory, NodeHost } from '../runtime/host/node-host.ts';
+import type { CurrentRuntime } from '../contract/active-runtime.ts';
+import type { LeaderView } from '../contract/leader-view.ts';
+import type { Logger } from '../host/logger.ts';
+import type { NodeDirectory, NodeHost } from '../host/node-host.ts';
 import { bootstrapRecoveredCluster } from './bootstrap-recovered-cluster.ts';
 import { type BootstrapStep, type RecoveryRequest, recoveryNotNeededError } from './steps.ts';
 

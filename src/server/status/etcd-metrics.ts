@@ -7,9 +7,9 @@ import type { NodeStatus } from '../../admin/status.ts';
 import { ETCD_VERSION } from '../../etcd/contract/version.ts';
 import { memberNumberOf } from '../cluster/members/member-numbers.ts';
 import { PRESSURE_THRESHOLD_RATIO } from '../maintenance/space/heap-monitor.ts';
-import { histogramSamples, type Labels, type MetricSample } from '../runtime/metrics/exposition.ts';
-import type { MethodMetrics } from '../runtime/metrics/grpc-metrics.ts';
-import type { PeerTraffic } from '../runtime/metrics/peer-metrics.ts';
+import { histogramSamples, type Labels, type MetricSample } from '../metrics/exposition.ts';
+import type { MethodMetrics } from '../metrics/grpc-metrics.ts';
+import type { PeerTraffic } from '../metrics/peer-metrics.ts';
 import type { MetricDefinition, MetricSources } from './metric-types.ts';
 
 /** The names that Go gives to the status codes of gRPC, in the order of their numbers. */

@@ -4,8 +4,8 @@
  */
 import { SERVICE_ERROR_CODES } from '../../admin/activity.ts';
 import type { NodeStatus, TablesStatus } from '../../admin/status.ts';
-import { histogramSamples, type MetricFamily, type MetricSample } from '../runtime/metrics/exposition.ts';
-import { STAGES } from '../runtime/metrics/stage-timer.ts';
+import { histogramSamples, type MetricFamily, type MetricSample } from '../metrics/exposition.ts';
+import { STAGES } from '../metrics/stage-timer.ts';
 import { etcdMetricsFrom } from './etcd-metrics.ts';
 import type { MetricDefinition, MetricSources } from './metric-types.ts';
 

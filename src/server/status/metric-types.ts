@@ -1,10 +1,10 @@
 import type { NodeStatus } from '../../admin/status.ts';
 import type { DescriptorStats } from '../maintenance/space/descriptor-monitor.ts';
-import type { MetricFamily, MetricSample } from '../runtime/metrics/exposition.ts';
-import type { GrpcTraffic } from '../runtime/metrics/grpc-metrics.ts';
-import type { NodeMetrics } from '../runtime/metrics/node-metrics.ts';
-import type { PeerTraffic } from '../runtime/metrics/peer-metrics.ts';
-import type { ProcessStats } from '../runtime/metrics/process-stats.ts';
+import type { MetricFamily, MetricSample } from '../metrics/exposition.ts';
+import type { GrpcTraffic } from '../metrics/grpc-metrics.ts';
+import type { NodeMetrics } from '../metrics/node-metrics.ts';
+import type { PeerTraffic } from '../metrics/peer-metrics.ts';
+import type { ProcessStats } from '../metrics/process-stats.ts';
 import type { QueueMetrics } from './queue-metrics.ts';
 
 export interface MetricSources {

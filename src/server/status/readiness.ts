@@ -9,7 +9,7 @@ import { membersOf } from '../../raft/members/quorum.ts';
 import type { Raft } from '../../raft/raft.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
 import { canRemainNonVoter } from '../../wire/names/registrations.ts';
-import type { ReadyState } from '../runtime/contract/loop-types.ts';
+import type { ReadyState } from '../contract/loop-types.ts';
 import { probeFailure } from './phases.ts';
 
 export type Readiness = Pick<

@@ -6,7 +6,7 @@
 import type { StartProblem } from '../../admin/status.ts';
 import type { Millis } from '../../base/clock.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import type { HostClock } from '../runtime/host/node-host.ts';
+import type { HostClock } from '../host/node-host.ts';
 
 type Problems = readonly StartProblem[];
 

@@ -11,7 +11,7 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { GenericContainer } from 'testcontainers';
 
-import { CODE_DIRECTORY } from '../../server/runtime/host/package-files.ts';
+import { CODE_DIRECTORY } from '../../server/host/package-files.ts';
 import {
   connectToDocker,
   type Docker,

@@ -7,7 +7,7 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 
-import { CODE_DIRECTORY } from '../../server/runtime/host/package-files.ts';
+import { CODE_DIRECTORY } from '../../server/host/package-files.ts';
 
 /** Pairs of a path in the image and the path of its content on this machine. */
 export type ImageFiles = readonly (readonly [target: string, source: string])[];

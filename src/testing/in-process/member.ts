@@ -1,12 +1,12 @@
 /** One node of a test cluster, through its kills and restarts. */
 import { FREE_PORT } from '../../server/config/bound-ports.ts';
 import type { NodeSettings } from '../../server/config/settings.ts';
+import type { NodeHost } from '../../server/host/node-host.ts';
 import { bootstrapAndAwaitReady } from '../../server/node/bootstrap.ts';
 import { openStderrLog } from '../../server/node/embedded-log.ts';
 import type { RunningNode } from '../../server/node/node.ts';
 import { openNode } from '../../server/node/open-node.ts';
 import { systemHost } from '../../server/node/system-host.ts';
-import type { NodeHost } from '../../server/runtime/host/node-host.ts';
 import { readyStateOf } from '../../server/status/readiness.ts';
 import type { QuorateError } from '../../wire/errors.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 
-import { PACKAGE_VERSION } from '../../../src/server/runtime/host/package-files.ts';
+import { PACKAGE_VERSION } from '../../../src/server/host/package-files.ts';
 import { freeAddresses } from '../../support/harness/free-ports.ts';
 import { MAIN, quorate, RunningCommand } from './cli-process.ts';
 

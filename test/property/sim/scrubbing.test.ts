@@ -1,7 +1,7 @@
 /** Bits flip on the disks of running nodes. Only the nodes' own periodic check reads the affected data. */
 import { describe, expect, test } from 'vitest';
 
-import type { ScrubSchedule } from '../../../src/server/runtime/host/node-host.ts';
+import type { ScrubSchedule } from '../../../src/server/host/node-host.ts';
 import type { Corruption } from '../../simulator/disk/corruption.ts';
 import type { SimulatedNode } from '../../simulator/node/simulated-node.ts';
 import { runs } from '../../support/runs.ts';

@@ -6,7 +6,7 @@ import type { ResponseMessage } from '../../../src/client/engine/state/request.t
 import { tokenIdOf } from '../../../src/kv/access/credentials.ts';
 import type { LogIndex } from '../../../src/raft/index.ts';
 import { hashToken } from '../../../src/server/access/authentication/tokens.ts';
-import type { AuthenticationService, Caller } from '../../../src/server/runtime/host/listening.ts';
+import type { AuthenticationService, Caller } from '../../../src/server/host/listening.ts';
 import { isBytes } from '../../../src/wire/bytes/is-bytes.ts';
 import { MAX_SERVER_FRAME_BYTES } from '../../../src/wire/defaults.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';

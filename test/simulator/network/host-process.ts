@@ -1,5 +1,5 @@
 import type { ClientPrincipal } from '../../../src/kv/contract/principal.ts';
-import type { AuthenticationService, Caller } from '../../../src/server/runtime/host/listening.ts';
+import type { AuthenticationService, Caller } from '../../../src/server/host/listening.ts';
 import type { HostName } from './network-conditions.ts';
 
 /**

@@ -13,13 +13,13 @@ import type {
   BoundListeners,
   Caller,
   NodeHandlers,
-} from '../../../src/server/runtime/host/listening.ts';
+} from '../../../src/server/host/listening.ts';
 import type {
   LoopObserver,
   NodeDirectory,
   NodeHost,
   ScrubSchedule,
-} from '../../../src/server/runtime/host/node-host.ts';
+} from '../../../src/server/host/node-host.ts';
 import { type LogStore, openDataDirectory } from '../../../src/storage/index.ts';
 import { addressPrincipal } from '../../../src/wire/names/client-address.ts';
 import { memberId } from '../../../src/wire/names/member-id.ts';

@@ -5,7 +5,7 @@
  * slow and jump ahead, but never goes back (CLOCK_MONOTONIC).
  */
 import type { Cancel } from '../../../src/base/clock.ts';
-import type { HostClock } from '../../../src/server/runtime/host/node-host.ts';
+import type { HostClock } from '../../../src/server/host/node-host.ts';
 import type { Kernel } from '../kernel/kernel.ts';
 import type { HostProcess } from '../network/host-process.ts';
 

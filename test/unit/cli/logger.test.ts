@@ -3,7 +3,7 @@ import { connect, createServer, type Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 import { expect, onTestFinished, test } from 'vitest';
 
-import { createLogger } from '../../../src/server/runtime/host/json-logger.ts';
+import { createLogger } from '../../../src/server/host/json-logger.ts';
 
 // Guarantees: ENV-27
 test('a log that is not read keeps a limited number of lines, and later says how many it dropped', async () => {

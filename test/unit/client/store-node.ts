@@ -1,9 +1,9 @@
 import type { AnyQuery, Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { createStateMachine } from '../../../src/kv/index.ts';
 import { checkQuery, checkWriteRequest } from '../../../src/server/access/authorization/request-checks.ts';
+import { LeaderView } from '../../../src/server/contract/leader-view.ts';
 import { Watches } from '../../../src/server/loop/watches/watches.ts';
 import { toInternalRequest } from '../../../src/server/loop/writes/write-batches.ts';
-import { LeaderView } from '../../../src/server/runtime/contract/leader-view.ts';
 import { TimerQueue } from '../../../src/server/scheduling/timer-queue.ts';
 import { decodeEnvelope, type EncodedRequest, encodeEnvelope } from '../../../src/wire/log/envelope.ts';
 import type { ServerMessage } from '../../../src/wire/messages/client-protocol.ts';

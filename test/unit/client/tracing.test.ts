@@ -2,7 +2,7 @@ import { channel } from 'node:diagnostics_channel';
 import { expect, test } from 'vitest';
 
 import { connect } from '../../../src/client/index.ts';
-import { NodeMetrics } from '../../../src/server/runtime/metrics/node-metrics.ts';
+import { NodeMetrics } from '../../../src/server/metrics/node-metrics.ts';
 import { LARGE_VALUE, MAX_LARGE_WRITES } from './engine-fixture.ts';
 import { ScriptedNode } from './scripted-node.ts';
 

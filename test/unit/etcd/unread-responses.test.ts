@@ -4,8 +4,8 @@ import { expect, test, vi } from 'vitest';
 import { PROTOBUF_FORMAT } from '../../../src/etcd/grpc/server.ts';
 import { NodeLink, PENDING_MESSAGE_OVERHEAD_BYTES } from '../../../src/etcd/link/node-link.ts';
 import { HeaderResponse } from '../../../src/etcd/schema/cluster.ts';
+import type { LoopEvent } from '../../../src/server/contract/loop-types.ts';
 import type { ClientPort } from '../../../src/server/loop/clients/client-port.ts';
-import type { LoopEvent } from '../../../src/server/runtime/contract/loop-types.ts';
 import { clientMemory } from '../../support/client-memory.ts';
 import { clientPort } from '../../support/client-port.ts';
 

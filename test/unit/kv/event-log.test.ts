@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { MAX_EVENT_LOG_RECORDS } from '../../../src/kv/event-log/event-log-table.ts';
 import { StateRestorer } from '../../../src/kv/restore.ts';
 import type { EventLogKind } from '../../../src/ops/event-log.ts';
-import { toEventLogWrite } from '../../../src/server/runtime/events/event-log.ts';
+import { toEventLogWrite } from '../../../src/server/event-log/event-log.ts';
 import { Store, text } from './store.ts';
 
 function write(store: Store, kind: EventLogKind, atMs: number, more: object = {}): unknown {

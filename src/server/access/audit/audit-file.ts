@@ -18,8 +18,8 @@ import { open } from '../../../base/open-file.ts';
 import { withoutPool } from '../../../wire/bytes/unpooled.ts';
 import { errorWithHint } from '../../../wire/errors.ts';
 import { messageOf } from '../../../wire/thrown.ts';
-import type { AuditRecord } from '../../runtime/host/audit.ts';
-import type { Logger } from '../../runtime/host/logger.ts';
+import type { AuditRecord } from '../../host/audit.ts';
+import type { Logger } from '../../host/logger.ts';
 import { counterKeyFor } from './counter-key.ts';
 
 const OWNER_ONLY = 0o600;

@@ -1,8 +1,8 @@
 /** The audit log of a node. It is written to a dedicated file, or else to the node's logger. */
 import type { NodeSettings } from '../../config/settings.ts';
-import type { AuditRecord, AuditSink } from '../../runtime/host/audit.ts';
-import type { Logger } from '../../runtime/host/logger.ts';
-import type { NodeHost } from '../../runtime/host/node-host.ts';
+import type { AuditRecord, AuditSink } from '../../host/audit.ts';
+import type { Logger } from '../../host/logger.ts';
+import type { NodeHost } from '../../host/node-host.ts';
 import { AuditFile } from './audit-file.ts';
 import { RejectionRateLimiter } from './rejection-rate-limiter.ts';
 

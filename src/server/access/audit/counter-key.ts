@@ -1,4 +1,4 @@
-import type { AuditRecord } from '../../runtime/host/audit.ts';
+import type { AuditRecord } from '../../host/audit.ts';
 
 /** The maximum number of principals in a table, above which further addresses are counted together as `*`. */
 const MAX_PRINCIPALS = 1_000;

@@ -4,7 +4,7 @@
  * written as one record at the end of each one-minute interval.
  */
 import type { Cancel, Clock, Millis } from '../../../base/clock.ts';
-import type { AuditRecord } from '../../runtime/host/audit.ts';
+import type { AuditRecord } from '../../host/audit.ts';
 import { counterKeyFor } from './counter-key.ts';
 
 export const RATE_LIMIT_WINDOW_MS: Millis = 60_000;

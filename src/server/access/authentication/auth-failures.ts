@@ -3,9 +3,9 @@
  * that were rejected for their `Host` or `Origin`.
  */
 import { addressPrincipal } from '../../../wire/names/client-address.ts';
-import type { AuditRecord, AuditSink } from '../../runtime/host/audit.ts';
-import type { CredentialKind } from '../../runtime/host/listening.ts';
-import type { Logger } from '../../runtime/host/logger.ts';
+import type { AuditRecord, AuditSink } from '../../host/audit.ts';
+import type { CredentialKind } from '../../host/listening.ts';
+import type { Logger } from '../../host/logger.ts';
 
 /** Each kind of warning is logged at most once in this many checks (about one check a second). */
 const POLLS_BETWEEN_WARNINGS = 30;

@@ -23,8 +23,8 @@ import type {
   ClientIdentity,
   LoginClient,
   PresentedCredentials,
-} from '../../runtime/host/listening.ts';
-import type { NodeHost } from '../../runtime/host/node-host.ts';
+} from '../../host/listening.ts';
+import type { NodeHost } from '../../host/node-host.ts';
 import type { AuthFailureLog } from './auth-failures.ts';
 import { ExpiringCredentials } from './expiring-credentials.ts';
 import { LoginLifetimes, type LoginLifetimesDeps } from './login-lifetimes.ts';

@@ -7,7 +7,7 @@ import { isCertificate, isRevoked } from '../../../kv/access/credentials.ts';
 import type { AccessRules } from '../../../kv/access/rules.ts';
 import { userNameOf } from '../../../kv/contract/principal.ts';
 import { EXPIRY_WARNING_MS } from '../../../wire/node-defaults.ts';
-import type { ClientIdentity } from '../../runtime/host/listening.ts';
+import type { ClientIdentity } from '../../host/listening.ts';
 
 /** How often a connection that stays open counts as a use. */
 const USE_INTERVAL_MS = INCIDENT_WINDOW_MS / 3;

@@ -6,7 +6,7 @@
 import type { Millis } from '../../../base/clock.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { addressPrincipal } from '../../../wire/names/client-address.ts';
-import type { LoginClient } from '../../runtime/host/listening.ts';
+import type { LoginClient } from '../../host/listening.ts';
 import { addToCache } from './credential-cache.ts';
 
 /** About as many as a node computes in `MAX_WAIT_MS`. */

@@ -10,7 +10,7 @@ import { MAX_LOGINS } from '../../../kv/access/login-table.ts';
 import { MAX_RENEWED_LOGINS } from '../../../ops/access.ts';
 import type { OperationOf } from '../../../ops/index.ts';
 import { QuorateError } from '../../../wire/errors.ts';
-import type { VerifiedLogin } from '../../runtime/host/listening.ts';
+import type { VerifiedLogin } from '../../host/listening.ts';
 
 const RENEWALS_PER_TTL = 12;
 

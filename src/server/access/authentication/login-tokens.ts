@@ -8,7 +8,7 @@
 import { createHash, sign, verify } from 'node:crypto';
 
 import type { AccessRules } from '../../../kv/access/rules.ts';
-import type { VerifiedLogin } from '../../runtime/host/listening.ts';
+import type { VerifiedLogin } from '../../host/listening.ts';
 import { addToCache } from './credential-cache.ts';
 import { type PasswordKey, publicKeyOf } from './passwords.ts';
 

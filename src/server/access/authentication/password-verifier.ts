@@ -19,7 +19,7 @@ import { createHash, randomBytes } from 'node:crypto';
 import type { Millis } from '../../../base/clock.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { addressPrincipal } from '../../../wire/names/client-address.ts';
-import type { LoginClient } from '../../runtime/host/listening.ts';
+import type { LoginClient } from '../../host/listening.ts';
 import { addToCache } from './credential-cache.ts';
 import { HashQueue } from './hash-queue.ts';
 import { hashNewPassword, NO_PASSWORD_HASH, type PasswordKey, verifyPassword } from './passwords.ts';

@@ -25,7 +25,7 @@ import { Worker } from 'node:worker_threads';
 import { findInvisibleText } from '../../../wire/bytes/misleading-text.ts';
 import { invalidArgumentError } from '../../../wire/errors.ts';
 import { LEVEL_0_4 } from '../../../wire/versions.ts';
-import { CODE_DIRECTORY } from '../../runtime/host/package-files.ts';
+import { CODE_DIRECTORY } from '../../host/package-files.ts';
 
 const SCHEME = 'scrypt1';
 /** A hash takes 32 MiB and about 70 ms. Other costs would need another name for the scheme. */

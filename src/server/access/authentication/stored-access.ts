@@ -9,7 +9,7 @@ import { paginateRules } from '../../../kv/access/difference.ts';
 import { NO_RULES } from '../../../kv/access/rules.ts';
 import { applyChanges } from '../../../kv/access/rules-draft.ts';
 import { type AccessRecord, decodeAccessRecord } from '../../../storage/index.ts';
-import type { HostClock } from '../../runtime/host/node-host.ts';
+import type { HostClock } from '../../host/node-host.ts';
 import type { NodeAccess } from './node-access.ts';
 
 interface StoredAccessParts {

@@ -4,7 +4,7 @@
  */
 
 import { EXPIRY_WARNING_MS } from '../../../wire/node-defaults.ts';
-import type { Logger } from '../../runtime/host/logger.ts';
+import type { Logger } from '../../host/logger.ts';
 
 const DAY_MS = 24 * 60 * 60 * 1_000;
 const WARNING_DAYS = EXPIRY_WARNING_MS / DAY_MS;

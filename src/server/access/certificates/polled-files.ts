@@ -6,7 +6,7 @@
 import type { Cancel, Clock } from '../../../base/clock.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { messageOf } from '../../../wire/thrown.ts';
-import type { Logger } from '../../runtime/host/logger.ts';
+import type { Logger } from '../../host/logger.ts';
 
 const POLL_INTERVAL_MS = 1_000;
 /** The shorter polling interval that is used while a file is changing. */

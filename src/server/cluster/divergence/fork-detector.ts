@@ -16,8 +16,8 @@ import type { Raft } from '../../../raft/raft.ts';
 import type { ForkPoint } from '../../../storage/index.ts';
 import type { JoinRequest, LogHistoryMessage, PeerMessage } from '../../../wire/messages/peer-protocol.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
-import type { CurrentRuntime } from '../../runtime/contract/active-runtime.ts';
-import type { HostClock } from '../../runtime/host/node-host.ts';
+import type { CurrentRuntime } from '../../contract/active-runtime.ts';
+import type { HostClock } from '../../host/node-host.ts';
 import { findForkPoint, isSameTermRun, mustStopAfterFork } from './fork-point.ts';
 
 /**

@@ -17,7 +17,7 @@ import type { Cancel, Millis } from '../../../base/clock.ts';
 import type { MemberId } from '../../../raft/contract/types.ts';
 import { isOutOfDescriptors, type LogStore, type PeerWriteCounts } from '../../../storage/index.ts';
 import type { PeerMessage } from '../../../wire/messages/peer-protocol.ts';
-import type { HostClock } from '../../runtime/host/node-host.ts';
+import type { HostClock } from '../../host/node-host.ts';
 
 /**
  * How often this node tells its peers how many durable log writes it has made. The peers use that count to

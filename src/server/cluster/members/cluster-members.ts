@@ -38,9 +38,9 @@ import {
 } from '../../../wire/versions.ts';
 import { isName } from '../../config/setting-kinds.ts';
 import type { NodeSettings } from '../../config/settings.ts';
-import type { ActiveRuntime } from '../../runtime/contract/active-runtime.ts';
-import type { LeaderView } from '../../runtime/contract/leader-view.ts';
-import type { NodeDirectory } from '../../runtime/host/node-host.ts';
+import type { ActiveRuntime } from '../../contract/active-runtime.ts';
+import type { LeaderView } from '../../contract/leader-view.ts';
+import type { NodeDirectory } from '../../host/node-host.ts';
 import { genesisMembership } from './genesis-members.ts';
 import { Greeters } from './greeters.ts';
 import { planMemberChange } from './member-change-plans.ts';

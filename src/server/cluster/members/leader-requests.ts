@@ -25,9 +25,9 @@ import {
   type PeerMessageOf,
   type RouteCall,
 } from '../../../wire/messages/peer-protocol.ts';
-import type { CurrentRuntime } from '../../runtime/contract/active-runtime.ts';
-import type { LeaderView } from '../../runtime/contract/leader-view.ts';
-import type { HostClock } from '../../runtime/host/node-host.ts';
+import type { CurrentRuntime } from '../../contract/active-runtime.ts';
+import type { LeaderView } from '../../contract/leader-view.ts';
+import type { HostClock } from '../../host/node-host.ts';
 import { checkMemberChange, isChangeApplied } from './member-change-plans.ts';
 
 /** The most requests that may be open on one node, including those that followers have forwarded to it. */

@@ -7,7 +7,7 @@ import { DEFAULT_HISTORY } from '../../../wire/node-defaults.ts';
 import { FEATURE_LEVELS } from '../../../wire/versions.ts';
 import { historyBytesFor } from '../../config/memory-limits.ts';
 import type { NodeSettings } from '../../config/settings.ts';
-import { type NodeHost, randomUint32 } from '../../runtime/host/node-host.ts';
+import { type NodeHost, randomUint32 } from '../../host/node-host.ts';
 
 const MAX_SHOWN_LENGTH = 200;
 

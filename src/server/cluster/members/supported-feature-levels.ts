@@ -7,7 +7,7 @@
  */
 import type { Millis } from '../../../base/clock.ts';
 import type { MemberId } from '../../../raft/contract/types.ts';
-import type { HostClock } from '../../runtime/host/node-host.ts';
+import type { HostClock } from '../../host/node-host.ts';
 
 const CONNECTED_MS: Millis = 10_000;
 

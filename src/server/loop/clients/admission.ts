@@ -16,7 +16,7 @@ import type { Bytes } from '../../../kv/contract/operation-and-query-types.ts';
 import { DEFAULT_TIMEOUT_MS } from '../../../wire/defaults.ts';
 import { isRenewal, isRenewalOrSessionOpen, isSheddable } from '../../../wire/operations/write-priority.ts';
 import type { RuntimeTuning } from '../../config/runtime-tuning.ts';
-import type { ConnectionId } from '../../runtime/contract/loop-types.ts';
+import type { ConnectionId } from '../../contract/loop-types.ts';
 import type { ClientRequest, RequestOrigin, RequestTable } from '../requests/request-table.ts';
 
 /**

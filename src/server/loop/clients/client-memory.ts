@@ -18,8 +18,8 @@
  */
 import type { Cancel, Millis } from '../../../base/clock.ts';
 import type { Principal, PrincipalWeights } from '../../../kv/contract/principal.ts';
-import type { ResponseMemory } from '../../runtime/contract/loop-types.ts';
-import type { HostClock } from '../../runtime/host/node-host.ts';
+import type { ResponseMemory } from '../../contract/loop-types.ts';
+import type { HostClock } from '../../host/node-host.ts';
 import { type BudgetAccount, MemoryBudget } from '../../scheduling/memory-budget.ts';
 
 /**

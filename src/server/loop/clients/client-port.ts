@@ -14,8 +14,8 @@ import { maxClientFrameBytes } from '../../../wire/defaults.ts';
 import type { ErrorCode, QuorateError } from '../../../wire/errors.ts';
 import type { InvalidRequest, ReceivedMessage } from '../../../wire/messages/client-protocol.ts';
 import type { NodeLimits } from '../../config/settings.ts';
-import type { ConnectionId, LoopEvent } from '../../runtime/contract/loop-types.ts';
-import type { HostClock } from '../../runtime/host/node-host.ts';
+import type { ConnectionId, LoopEvent } from '../../contract/loop-types.ts';
+import type { HostClock } from '../../host/node-host.ts';
 import type { ClientMemory, Reservation } from './client-memory.ts';
 
 /** If an adapter holds more unsent bytes than this, the node stops reading from that client. */

@@ -24,9 +24,9 @@ import {
 } from '../../access/authorization/rejections.ts';
 import { checkQuery, checkWriteRequest } from '../../access/authorization/request-checks.ts';
 import type { NodeLimits } from '../../config/settings.ts';
-import type { LeaderView } from '../../runtime/contract/leader-view.ts';
-import type { ConnectionId, LoopDeps, NodeLoopOptions } from '../../runtime/contract/loop-types.ts';
-import type { NodeMetrics } from '../../runtime/metrics/node-metrics.ts';
+import type { LeaderView } from '../../contract/leader-view.ts';
+import type { ConnectionId, LoopDeps, NodeLoopOptions } from '../../contract/loop-types.ts';
+import type { NodeMetrics } from '../../metrics/node-metrics.ts';
 import type { Micros } from '../../scheduling/lane.ts';
 import type { Timer, TimerQueue } from '../../scheduling/timer-queue.ts';
 import { checkImportForQuery } from '../reads/import-check.ts';

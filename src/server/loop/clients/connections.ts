@@ -24,8 +24,8 @@ import type {
   LoopEvent,
   NodeIdentity,
   NodeLoopOptions,
-} from '../../runtime/contract/loop-types.ts';
-import type { LoopObserver } from '../../runtime/host/node-host.ts';
+} from '../../contract/loop-types.ts';
+import type { LoopObserver } from '../../host/node-host.ts';
 import { NEVER, type Timer } from '../../scheduling/timer-queue.ts';
 import type { ReadPath } from '../reads/read-path.ts';
 import { RequestTable } from '../requests/request-table.ts';

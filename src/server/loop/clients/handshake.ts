@@ -6,7 +6,7 @@ import type { ClientMessage, ServerMessage } from '../../../wire/messages/client
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import { CLIENT_PROTOCOL, negotiateVersion } from '../../../wire/versions.ts';
 import type { NodeLimits } from '../../config/settings.ts';
-import type { NodeIdentity } from '../../runtime/contract/loop-types.ts';
+import type { NodeIdentity } from '../../contract/loop-types.ts';
 import type { MemberDirectory } from './member-directory.ts';
 
 type Hello = Extract<ClientMessage, { type: 'hello' }>;

@@ -4,8 +4,8 @@ import { membersOf } from '../../../raft/members/quorum.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import type { Topology } from '../../../wire/messages/client-protocol.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
-import type { LeaderView } from '../../runtime/contract/leader-view.ts';
-import type { NodeIdentity } from '../../runtime/contract/loop-types.ts';
+import type { LeaderView } from '../../contract/leader-view.ts';
+import type { NodeIdentity } from '../../contract/loop-types.ts';
 
 /** The members of the cluster and their client addresses, as far as this node knows them. */
 export class MemberDirectory {

@@ -1,5 +1,5 @@
 import type { Millis } from '../../../base/clock.ts';
-import type { LeaderView } from '../../runtime/contract/leader-view.ts';
+import type { LeaderView } from '../../contract/leader-view.ts';
 import { NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
 import type { ReadPath } from '../reads/read-path.ts';
 import type { WritePath } from '../writes/write-path.ts';

@@ -6,7 +6,7 @@ import type { Resumable } from '../../../kv/entry/partially-applied-entry.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import { QuorateError } from '../../../wire/errors.ts';
-import type { NodeLoopOptions } from '../../runtime/contract/loop-types.ts';
+import type { NodeLoopOptions } from '../../contract/loop-types.ts';
 import type { ReadResponses } from '../reads/state-reads.ts';
 import type { ClientRequests } from './client-requests.ts';
 

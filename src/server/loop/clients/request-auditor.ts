@@ -31,7 +31,7 @@ import { nameOfOperation, peekOperationSpec } from '../../../wire/operations/hea
 import { decodePrefixedOperation } from '../../../wire/operations/session-prefix.ts';
 import { describeChanges } from '../../access/authorization/change-descriptions.ts';
 import { formatKeyRange } from '../../config/key-patterns.ts';
-import type { AuditRecord, LoopAudit } from '../../runtime/host/audit.ts';
+import type { AuditRecord, LoopAudit } from '../../host/audit.ts';
 import type { ClientRequest, WriteRequest } from '../requests/request-table.ts';
 
 /** The sender of a request. `address` is missing if the node itself sent the request. */

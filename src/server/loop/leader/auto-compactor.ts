@@ -13,7 +13,7 @@ import type { HistoryRetention } from '../../../kv/history/compaction.ts';
 import { autoCompactionRevision } from '../../../kv/history/compaction.ts';
 import type { ChangePosition } from '../../../kv/records/change-log.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
-import type { LeaderView } from '../../runtime/contract/leader-view.ts';
+import type { LeaderView } from '../../contract/leader-view.ts';
 import { IMMEDIATELY, NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
 
 /**

@@ -23,7 +23,7 @@ import type { Millis } from '../../../base/clock.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
 import type { LogIndex } from '../../../raft/contract/types.ts';
 import type { Raft } from '../../../raft/raft.ts';
-import type { NodeMetrics } from '../../runtime/metrics/node-metrics.ts';
+import type { NodeMetrics } from '../../metrics/node-metrics.ts';
 import type { ClusterClock } from './cluster-clock.ts';
 
 interface OutageTrackerParts {

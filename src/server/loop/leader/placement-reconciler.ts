@@ -10,8 +10,8 @@ import type { Raft } from '../../../raft/raft.ts';
 import type { PeerStatus, RaftStatus } from '../../../raft/status.ts';
 import { type MemberCondition, nextMembership } from '../../cluster/placement/choose-voters.ts';
 import type { PeerStability } from '../../cluster/placement/peer-stability.ts';
+import type { LeaderView } from '../../contract/leader-view.ts';
 import type { PressureTracker } from '../../maintenance/space/pressure-tracker.ts';
-import type { LeaderView } from '../../runtime/contract/leader-view.ts';
 import { NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
 import type { TransferRequests } from './transfer-requests.ts';
 

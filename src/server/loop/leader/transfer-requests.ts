@@ -12,9 +12,9 @@ import type { PeerStatus, RaftStatus } from '../../../raft/status.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import { leaderRankOf } from '../../../wire/names/zones.ts';
 import type { PeerStability } from '../../cluster/placement/peer-stability.ts';
+import type { LeaderView } from '../../contract/leader-view.ts';
+import type { TransferRequest } from '../../contract/loop-types.ts';
 import type { PressureTracker } from '../../maintenance/space/pressure-tracker.ts';
-import type { LeaderView } from '../../runtime/contract/leader-view.ts';
-import type { TransferRequest } from '../../runtime/contract/loop-types.ts';
 
 /**
  * A leadership transfer is rejected if the target lacks more committed entries than this. A healthy follower

@@ -1,5 +1,5 @@
 /** Queues waiting reads. The queue of each connection is one task in a lane of the scheduler. */
-import type { ConnectionId } from '../../runtime/contract/loop-types.ts';
+import type { ConnectionId } from '../../contract/loop-types.ts';
 import type { Lane, LaneTask } from '../../scheduling/lane.ts';
 import { RequestQueue } from '../requests/request-queue.ts';
 import type { ReadRequest, RequestOrigin } from '../requests/request-table.ts';

@@ -14,7 +14,7 @@
  * sending it.
  */
 import type { Principal } from '../../../kv/contract/principal.ts';
-import type { ResponseMemory } from '../../runtime/contract/loop-types.ts';
+import type { ResponseMemory } from '../../contract/loop-types.ts';
 import type { Lane, Micros } from '../../scheduling/lane.ts';
 import { RESPONSE_BYTES_PER_US } from '../../scheduling/scheduler.ts';
 import type { ReadRequest, RequestOrigin } from '../requests/request-table.ts';

@@ -7,7 +7,7 @@ import type { AnyQueryResult } from '../../../kv/contract/operation-and-query-ty
 import type { Resumable } from '../../../kv/entry/partially-applied-entry.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
 import type { ReadLevel } from '../../../wire/messages/client-protocol.ts';
-import type { LoopDeps } from '../../runtime/contract/loop-types.ts';
+import type { LoopDeps } from '../../contract/loop-types.ts';
 import type { Micros } from '../../scheduling/lane.ts';
 import { RequestQueue } from '../requests/request-queue.ts';
 import type { ReadRequest } from '../requests/request-table.ts';

@@ -3,7 +3,7 @@ import type { ErrorCode, ErrorDetails, Outcome } from '../../../wire/errors.ts';
 import type { ServerMessage } from '../../../wire/messages/client-protocol.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import { messageOf } from '../../../wire/thrown.ts';
-import type { LeaderView } from '../../runtime/contract/leader-view.ts';
+import type { LeaderView } from '../../contract/leader-view.ts';
 
 /**
  * The retry delay that is suggested to clients, by error code. The delay for OVERLOADED is short because

@@ -24,7 +24,7 @@ import type {
   RequestId,
 } from '../../../wire/messages/client-protocol.ts';
 import { isRenewal } from '../../../wire/operations/write-priority.ts';
-import type { ConnectionId } from '../../runtime/contract/loop-types.ts';
+import type { ConnectionId } from '../../contract/loop-types.ts';
 import { MemoryBudget } from '../../scheduling/memory-budget.ts';
 
 /** The principal of a request, and the connection on which its response is sent. */

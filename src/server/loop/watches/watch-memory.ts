@@ -6,7 +6,7 @@ import type { KeyRange } from '../../../kv/contract/operation-and-query-types.ts
 import type { RequestRejection } from '../../access/authorization/rejections.ts';
 import { maxWatchBytes } from '../../config/memory-limits.ts';
 import type { NodeLimits } from '../../config/settings.ts';
-import type { ConnectionId } from '../../runtime/contract/loop-types.ts';
+import type { ConnectionId } from '../../contract/loop-types.ts';
 import { type BudgetAccount, MemoryBudget } from '../../scheduling/memory-budget.ts';
 import type { RequestOrigin } from '../requests/request-table.ts';
 

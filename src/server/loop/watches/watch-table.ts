@@ -1,6 +1,6 @@
 import { IdMap } from '../../../base/id-map.ts';
 import type { RequestId } from '../../../wire/messages/client-protocol.ts';
-import type { ConnectionId } from '../../runtime/contract/loop-types.ts';
+import type { ConnectionId } from '../../contract/loop-types.ts';
 import type { ServerWatch } from './watch-types.ts';
 
 /** All watches, indexed by connection and then by the request id that the client chose for the watch. */

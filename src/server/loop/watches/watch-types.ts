@@ -4,7 +4,7 @@ import type { Principal } from '../../../kv/contract/principal.ts';
 import type { ChangePosition } from '../../../kv/records/change-log.ts';
 import type { TextRange } from '../../../kv/tables/key-text.ts';
 import type { RequestId, WatchFilter } from '../../../wire/messages/client-protocol.ts';
-import type { ConnectionId } from '../../runtime/contract/loop-types.ts';
+import type { ConnectionId } from '../../contract/loop-types.ts';
 
 /** A watched key range with its options. All watches that share a group get the same encoded events. */
 export interface WatchGroup {

@@ -5,8 +5,8 @@ import type { StateMachine } from '../../../kv/state-machine.ts';
 import type { Entry } from '../../../raft/contract/entry.ts';
 import type { LogPosition } from '../../../raft/contract/types.ts';
 import { batchOf } from '../../../wire/log/envelope.ts';
-import type { LoopDeps } from '../../runtime/contract/loop-types.ts';
-import type { LoopObserver } from '../../runtime/host/node-host.ts';
+import type { LoopDeps } from '../../contract/loop-types.ts';
+import type { LoopObserver } from '../../host/node-host.ts';
 import type { Micros } from '../../scheduling/lane.ts';
 import type { AppendedWrites } from './appended-writes.ts';
 

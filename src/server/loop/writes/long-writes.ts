@@ -28,7 +28,7 @@ import {
 } from '../../../wire/operations/header.ts';
 import { decodePrefixedOperation } from '../../../wire/operations/session-prefix.ts';
 import { isRenewal, isSheddable } from '../../../wire/operations/write-priority.ts';
-import type { LeaderView } from '../../runtime/contract/leader-view.ts';
+import type { LeaderView } from '../../contract/leader-view.ts';
 import type { Scheduler } from '../../scheduling/scheduler.ts';
 import type { Proposal, ProposalOrigin } from './proposal.ts';
 

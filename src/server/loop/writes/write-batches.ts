@@ -15,7 +15,7 @@ import { encodeEnvelope, maxEncodedRequestBytes } from '../../../wire/log/envelo
 import type { ForwardResult } from '../../../wire/messages/peer-protocol.ts';
 import { encodeOperation } from '../../../wire/operations/operation-codec.ts';
 import { isExpiry, isRenewal } from '../../../wire/operations/write-priority.ts';
-import type { ConnectionId } from '../../runtime/contract/loop-types.ts';
+import type { ConnectionId } from '../../contract/loop-types.ts';
 import { groupByBytes } from '../requests/group-by-bytes.ts';
 import type { WriteRequest } from '../requests/request-table.ts';
 import { estimateRequestKeyCount, mayAffectManyKeys, proposalCostBytes } from './long-writes.ts';

@@ -8,7 +8,7 @@ import { SequenceMap } from '../../../base/sequence-map.ts';
 import { type Principal, quotaWeightOf } from '../../../kv/contract/principal.ts';
 import type { MemberId } from '../../../raft/contract/types.ts';
 import { isSheddable } from '../../../wire/operations/write-priority.ts';
-import type { LoopDeps } from '../../runtime/contract/loop-types.ts';
+import type { LoopDeps } from '../../contract/loop-types.ts';
 import { FairQueue } from '../../scheduling/fair-queue.ts';
 import type { WriteRequest } from '../requests/request-table.ts';
 import { mayAffectManyKeys } from './long-writes.ts';

@@ -17,7 +17,7 @@ import type { Cancel, Millis } from '../../../base/clock.ts';
 import type { LogIndex } from '../../../raft/contract/types.ts';
 import type { LogCheckCursor, LogStore, SnapshotManifest, SnapshotStore } from '../../../storage/index.ts';
 import { QuorateError } from '../../../wire/errors.ts';
-import type { HostClock, ScrubSchedule } from '../../runtime/host/node-host.ts';
+import type { HostClock, ScrubSchedule } from '../../host/node-host.ts';
 
 export const SCRUB_SCHEDULE: ScrubSchedule = {
   /**

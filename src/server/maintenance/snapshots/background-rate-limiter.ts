@@ -5,7 +5,7 @@
  * adds a margin.
  */
 import type { Millis } from '../../../base/clock.ts';
-import type { HostClock } from '../../runtime/host/node-host.ts';
+import type { HostClock } from '../../host/node-host.ts';
 
 const BASE_BYTES_PER_SECOND = 2 * 1024 * 1024;
 const BYTES_PER_WRITTEN_BYTE = 0.6;

@@ -2,7 +2,7 @@
 
 import { exponentialBackoffMs } from '../../../base/backoff.ts';
 import type { Millis } from '../../../base/clock.ts';
-import type { HostClock } from '../../runtime/host/node-host.ts';
+import type { HostClock } from '../../host/node-host.ts';
 
 const MIN_PAUSE_MS = 5_000;
 /**

@@ -20,8 +20,8 @@ import type { SnapshotMetadata, SnapshotStore, SnapshotWriter } from '../../../s
 import { QuorateError } from '../../../wire/errors.ts';
 import type { SnapshotManifest } from '../../../wire/messages/peer-protocol.ts';
 import { messageOf } from '../../../wire/thrown.ts';
-import type { HostClock } from '../../runtime/host/node-host.ts';
-import type { StageTimer } from '../../runtime/metrics/stage-timer.ts';
+import type { HostClock } from '../../host/node-host.ts';
+import type { StageTimer } from '../../metrics/stage-timer.ts';
 import type { BackgroundRateLimiter } from './background-rate-limiter.ts';
 import { SnapshotBackoff } from './backoff.ts';
 import { BatchingWriter } from './batching-writer.ts';

@@ -20,7 +20,7 @@ import {
 } from '../../../storage/index.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { PeerMessage, SnapshotManifest } from '../../../wire/messages/peer-protocol.ts';
-import type { HostClock } from '../../runtime/host/node-host.ts';
+import type { HostClock } from '../../host/node-host.ts';
 import type { SnapshotInstaller } from './installer.ts';
 import { PartAssembler } from './transfer-parts.ts';
 

@@ -11,7 +11,7 @@
 import type { SnapshotStore } from '../../../storage/index.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { SnapshotManifest } from '../../../wire/messages/peer-protocol.ts';
-import type { HostClock } from '../../runtime/host/node-host.ts';
+import type { HostClock } from '../../host/node-host.ts';
 import { SnapshotBackoff } from './backoff.ts';
 import type { StateOptions } from './chunks.ts';
 import { decodeSnapshot, type RestoredState } from './restore.ts';

@@ -12,7 +12,7 @@ import { errorWithHint, QuorateError } from '../../../wire/errors.ts';
 import { batchOf } from '../../../wire/log/envelope.ts';
 import type { Genesis, SnapshotManifest } from '../../../wire/messages/peer-protocol.ts';
 import type { NodeSettings } from '../../config/settings.ts';
-import type { NodeHost } from '../../runtime/host/node-host.ts';
+import type { NodeHost } from '../../host/node-host.ts';
 import type { StateOptions } from './chunks.ts';
 import { SnapshotDecoder } from './chunks.ts';
 

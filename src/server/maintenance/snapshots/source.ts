@@ -8,7 +8,7 @@ import type { LogIndex, MemberId } from '../../../raft/contract/types.ts';
 import { haveSameLastIndex, type SnapshotStore } from '../../../storage/index.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { PeerMessage, SnapshotManifest } from '../../../wire/messages/peer-protocol.ts';
-import type { HostClock } from '../../runtime/host/node-host.ts';
+import type { HostClock } from '../../host/node-host.ts';
 import { maxPinnedLogBytes } from './log-pins.ts';
 import { chunkIndexOf, countParts, MAX_PARTS, slicePart } from './transfer-parts.ts';
 

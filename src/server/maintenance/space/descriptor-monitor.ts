@@ -4,9 +4,9 @@
  * runs.
  */
 import type { Cancel } from '../../../base/clock.ts';
-import type { PortLimits } from '../../runtime/host/listening.ts';
-import type { Logger } from '../../runtime/host/logger.ts';
-import type { HostClock, NodeHost } from '../../runtime/host/node-host.ts';
+import type { PortLimits } from '../../host/listening.ts';
+import type { Logger } from '../../host/logger.ts';
+import type { HostClock, NodeHost } from '../../host/node-host.ts';
 import { POLL_INTERVAL_MS } from './disk-monitor.ts';
 
 /**

@@ -7,7 +7,7 @@ import { constants, PerformanceObserver } from 'node:perf_hooks';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 
 import { hostMemoryBytes } from '../../config/host-memory.ts';
-import type { FullGcStats, HeapMeter } from '../../runtime/host/node-host.ts';
+import type { FullGcStats, HeapMeter } from '../../host/node-host.ts';
 
 /**
  * The share of the machine's or container's memory that the heap may use. V8's own limit can be far higher:

@@ -14,9 +14,9 @@
 import type { NodeStatus } from '../../../admin/status.ts';
 import type { Cancel } from '../../../base/clock.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
-import type { LoopEvent } from '../../runtime/contract/loop-types.ts';
-import type { Logger } from '../../runtime/host/logger.ts';
-import type { HeapMeter, HostClock } from '../../runtime/host/node-host.ts';
+import type { LoopEvent } from '../../contract/loop-types.ts';
+import type { Logger } from '../../host/logger.ts';
+import type { HeapMeter, HostClock } from '../../host/node-host.ts';
 
 /** The interval between heap checks. It is short, because a heap of 256 MiB can fill up within seconds. */
 export const POLL_INTERVAL_MS = 250;

@@ -25,8 +25,8 @@ import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import { encodeOperation } from '../../../wire/operations/operation-codec.ts';
 import { decodePrefixedOperation, prependSessionPrefix } from '../../../wire/operations/session-prefix.ts';
 import type { NodeLimits } from '../../config/settings.ts';
-import type { LeaderView } from '../../runtime/contract/leader-view.ts';
-import type { LoopDeps } from '../../runtime/contract/loop-types.ts';
+import type { LeaderView } from '../../contract/leader-view.ts';
+import type { LoopDeps } from '../../contract/loop-types.ts';
 import { IMMEDIATELY, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
 
 /**

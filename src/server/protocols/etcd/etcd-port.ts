@@ -18,12 +18,12 @@ import type { ClientPrincipal, Principal } from '../../../kv/contract/principal.
 import type { Authenticator } from '../../access/authentication/authenticator.ts';
 import type { NodeAdmin } from '../../admin/node-admin.ts';
 import { hashToUint64, type MemberNumberInputs } from '../../cluster/members/member-numbers.ts';
+import type { CurrentRuntime } from '../../contract/active-runtime.ts';
+import type { ReadyState } from '../../contract/loop-types.ts';
+import type { AuthenticateCall, Caller, LoginClient } from '../../host/listening.ts';
+import type { HostClock } from '../../host/node-host.ts';
 import type { ClientMemory } from '../../loop/clients/client-memory.ts';
-import type { CurrentRuntime } from '../../runtime/contract/active-runtime.ts';
-import type { ReadyState } from '../../runtime/contract/loop-types.ts';
-import type { AuthenticateCall, Caller, LoginClient } from '../../runtime/host/listening.ts';
-import type { HostClock } from '../../runtime/host/node-host.ts';
-import { type GrpcTraffic, MethodMetrics } from '../../runtime/metrics/grpc-metrics.ts';
+import { type GrpcTraffic, MethodMetrics } from '../../metrics/grpc-metrics.ts';
 import { AsyncWorkMeter } from '../../scheduling/async-work-meter.ts';
 import type { IoLane } from '../../scheduling/io-lane.ts';
 import { quotaBytes, storeBytes } from '../../status/etcd-metrics.ts';

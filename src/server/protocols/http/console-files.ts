@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 
-import { CODE_DIRECTORY } from '../../runtime/host/package-files.ts';
+import { CODE_DIRECTORY } from '../../host/package-files.ts';
 import { sendResponse } from './responses.ts';
 
 const DIRECTORY = new URL('console/', CODE_DIRECTORY);

@@ -14,7 +14,7 @@ import { ADMIN_REQUEST_HEADER } from '../../../wire/http/headers.ts';
 import { anonymousIdentity } from '../../access/authentication/authenticator.ts';
 import { callRoute, hasHandler, requirePermission } from '../../admin/call-route.ts';
 import type { AdminRequest } from '../../admin/handler.ts';
-import { CONTENT_TYPE } from '../../runtime/metrics/exposition.ts';
+import { CONTENT_TYPE } from '../../metrics/exposition.ts';
 import { readBody } from './bodies.ts';
 import { CONSOLE_PATHS, isConsoleRequest, serveConsole } from './console-files.ts';
 import type { HttpExchange } from './exchange.ts';

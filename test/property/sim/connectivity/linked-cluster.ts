@@ -7,7 +7,7 @@ import type { WatchParams, WatchUpdate } from '../../../../src/client/engine/sta
 import type { EngineDriver } from '../../../../src/client/requests/driver.ts';
 import type { Operation } from '../../../../src/kv/contract/operation-and-query-types.ts';
 import type { HistoryRetention } from '../../../../src/kv/history/compaction.ts';
-import type { ScrubSchedule } from '../../../../src/server/runtime/host/node-host.ts';
+import type { ScrubSchedule } from '../../../../src/server/host/node-host.ts';
 import { SNAPSHOT_CHUNK_BYTES } from '../../../../src/storage/index.ts';
 import { QuorateError } from '../../../../src/wire/errors.ts';
 import { formatEndpoint } from '../../../../src/wire/names/endpoints.ts';

@@ -2,7 +2,7 @@
 import { describe } from 'vitest';
 
 import { parsePlacement } from '../../../../src/server/cluster/placement/check-placement.ts';
-import type { TransferOutcome } from '../../../../src/server/runtime/contract/loop-types.ts';
+import type { TransferOutcome } from '../../../../src/server/contract/loop-types.ts';
 import { nodeNameOf } from '../../../../src/wire/names/member-id.ts';
 import { HEALTHY_DISK } from '../../../simulator/disk/index.ts';
 import type { Observation } from '../../../simulator/invariants/model/invariant.ts';

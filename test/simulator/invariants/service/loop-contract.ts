@@ -7,7 +7,7 @@
  * jump of the clock must answer what has expired.
  */
 import type { ApiResponse } from '../../../../src/api/connection.ts';
-import type { ConnectionId } from '../../../../src/server/runtime/contract/loop-types.ts';
+import type { ConnectionId } from '../../../../src/server/contract/loop-types.ts';
 import type { ReceivedMessage, RequestId } from '../../../../src/wire/messages/client-protocol.ts';
 
 const RESPONDS_ONCE = 'a node responds to a request once';

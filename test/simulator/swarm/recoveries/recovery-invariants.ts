@@ -6,7 +6,7 @@
 import type { SurvivorReport } from '../../../../src/admin/survivor-report.ts';
 import type { StateMachine } from '../../../../src/kv/index.ts';
 import type { DurableState, Entry, LogIndex, MemberId, Term } from '../../../../src/raft/index.ts';
-import type { FailoverRecord } from '../../../../src/server/runtime/events/failover-recorder.ts';
+import type { FailoverRecord } from '../../../../src/server/event-log/failover-recorder.ts';
 import { asMemberId, nodeNameOf } from '../../../../src/wire/names/member-id.ts';
 import {
   REVISIONS_INCREASE_AFTER_RESTORE,

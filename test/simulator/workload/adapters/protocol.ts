@@ -3,11 +3,7 @@ import type {
   AnyQueryResult,
   OperationResponse,
 } from '../../../../src/kv/contract/operation-and-query-types.ts';
-import type {
-  AuthenticationService,
-  Caller,
-  NodeHandlers,
-} from '../../../../src/server/runtime/host/listening.ts';
+import type { AuthenticationService, Caller, NodeHandlers } from '../../../../src/server/host/listening.ts';
 import type { ReadLevel } from '../../../../src/wire/messages/client-protocol.ts';
 import type { WorkloadRequest } from '../requests/operations.ts';
 

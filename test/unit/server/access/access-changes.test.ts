@@ -17,8 +17,8 @@ import type { Authenticator } from '../../../../src/server/access/authentication
 import { newToken } from '../../../../src/server/access/authentication/tokens.ts';
 import { NodeCertificates } from '../../../../src/server/access/certificates/node-certificates.ts';
 import { resolveSettings } from '../../../../src/server/config/resolve.ts';
+import type { Logger } from '../../../../src/server/host/logger.ts';
 import { bindPorts } from '../../../../src/server/node/listeners.ts';
-import type { Logger } from '../../../../src/server/runtime/host/logger.ts';
 import { TlsDialer } from '../../../../src/transport/sockets/tls-dialer.ts';
 import { createPeerTlsContext, type TlsKeys } from '../../../../src/transport/sockets/tls-keys.ts';
 import {

@@ -15,10 +15,10 @@ import { newToken } from '../../../../src/server/access/authentication/tokens.ts
 import { ExpiryWarnings } from '../../../../src/server/access/certificates/expiry-warnings.ts';
 import { NodeCertificates } from '../../../../src/server/access/certificates/node-certificates.ts';
 import { resolveSettings } from '../../../../src/server/config/resolve.ts';
+import type { AuditRecord } from '../../../../src/server/host/audit.ts';
+import type { BoundListeners } from '../../../../src/server/host/listening.ts';
 import { bindPorts } from '../../../../src/server/node/listeners.ts';
 import { ClientGate } from '../../../../src/server/protocols/client-gate.ts';
-import type { AuditRecord } from '../../../../src/server/runtime/host/audit.ts';
-import type { BoundListeners } from '../../../../src/server/runtime/host/listening.ts';
 import { exchangePeerStatus } from '../../../../src/transport/peers/peer-status-exchange.ts';
 import { TlsDialer } from '../../../../src/transport/sockets/tls-dialer.ts';
 import { createPeerTlsContext, type TlsKeys } from '../../../../src/transport/sockets/tls-keys.ts';

@@ -15,7 +15,7 @@ import {
   PasswordVerifier,
 } from '../../../../src/server/access/authentication/password-verifier.ts';
 import { derivePasswordKey } from '../../../../src/server/access/authentication/passwords.ts';
-import type { LoginClient } from '../../../../src/server/runtime/host/listening.ts';
+import type { LoginClient } from '../../../../src/server/host/listening.ts';
 
 const [key, otherKey] = await Promise.all([derivePasswordKey('secret'), derivePasswordKey('secret')]);
 

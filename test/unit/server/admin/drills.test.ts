@@ -9,7 +9,7 @@ import {
   type DrillTarget,
   MIN_DRILL_INTERVAL_MS,
 } from '../../../../src/server/admin/drills.ts';
-import type { FaultInjector } from '../../../../src/server/runtime/host/faults.ts';
+import type { FaultInjector } from '../../../../src/server/host/faults.ts';
 import { asMemberId } from '../../../../src/wire/names/member-id.ts';
 import { machineClient } from '../../../support/machine-client.ts';
 import { PAGE, Store, text } from '../../kv/store.ts';

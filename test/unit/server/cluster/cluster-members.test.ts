@@ -9,7 +9,7 @@ import {
 } from '../../../../src/server/cluster/members/cluster-members.ts';
 import { resolveSettings } from '../../../../src/server/config/resolve.ts';
 import { MAX_MEMBERS } from '../../../../src/server/config/setting-kinds.ts';
-import type { LoopEvent } from '../../../../src/server/runtime/contract/loop-types.ts';
+import type { LoopEvent } from '../../../../src/server/contract/loop-types.ts';
 import type { IdentityRecord } from '../../../../src/storage/index.ts';
 import type { KnownMembers } from '../../../../src/transport/index.ts';
 import type { JoinRequest, PeerMessage } from '../../../../src/wire/messages/peer-protocol.ts';

@@ -9,7 +9,7 @@ import {
   type LeaderRequestDeps,
   LeaderRequests,
 } from '../../../../src/server/cluster/members/leader-requests.ts';
-import { LeaderView } from '../../../../src/server/runtime/contract/leader-view.ts';
+import { LeaderView } from '../../../../src/server/contract/leader-view.ts';
 import { QuorateError } from '../../../../src/wire/errors.ts';
 import type { PeerMessage } from '../../../../src/wire/messages/peer-protocol.ts';
 import { memberId } from '../../../../src/wire/names/member-id.ts';

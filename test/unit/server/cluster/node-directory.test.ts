@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { genesisMembership } from '../../../../src/server/cluster/members/genesis-members.ts';
 import { openNodeDirectory } from '../../../../src/server/cluster/node-directory.ts';
 import { resolveSettings } from '../../../../src/server/config/resolve.ts';
-import type { NodeHost } from '../../../../src/server/runtime/host/node-host.ts';
+import type { NodeHost } from '../../../../src/server/host/node-host.ts';
 import { newIdentity } from '../../../../src/storage/directory/identity.ts';
 
 const genesis = {

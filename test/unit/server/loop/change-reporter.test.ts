@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-import type { LoopChange } from '../../../../src/server/runtime/contract/loop-types.ts';
+import type { LoopChange } from '../../../../src/server/contract/loop-types.ts';
 import { heartbeat, increment, LoopFixture, N1, N2 } from './loop-fixture.ts';
 
 const ACCESS = { type: 'access' };

@@ -13,15 +13,15 @@ import { HEALTHY } from '../../../../src/raft/contract/message.ts';
 import type { MemberId } from '../../../../src/raft/contract/types.ts';
 import { Raft } from '../../../../src/raft/raft.ts';
 import { RUNTIME_LIMITS } from '../../../../src/server/config/runtime-tuning.ts';
-import { NodeLoop } from '../../../../src/server/loop/node-loop.ts';
 import type {
   ConnectionId,
   LoopChange,
   LoopDeps,
   LoopMessage,
-} from '../../../../src/server/runtime/contract/loop-types.ts';
-import type { AuditRecord } from '../../../../src/server/runtime/host/audit.ts';
-import { NodeMetrics } from '../../../../src/server/runtime/metrics/node-metrics.ts';
+} from '../../../../src/server/contract/loop-types.ts';
+import type { AuditRecord } from '../../../../src/server/host/audit.ts';
+import { NodeLoop } from '../../../../src/server/loop/node-loop.ts';
+import { NodeMetrics } from '../../../../src/server/metrics/node-metrics.ts';
 import type { LaneBudget } from '../../../../src/server/scheduling/lane.ts';
 import { TURN_BUDGETS } from '../../../../src/server/scheduling/scheduler.ts';
 import { encodeEnvelope } from '../../../../src/wire/log/envelope.ts';

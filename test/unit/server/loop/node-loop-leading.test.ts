@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import type { LoopMessage } from '../../../../src/server/runtime/contract/loop-types.ts';
+import type { LoopMessage } from '../../../../src/server/contract/loop-types.ts';
 import type { ClientMessage } from '../../../../src/wire/messages/client-protocol.ts';
 import { encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';
 import { ALL, bytes, put } from '../../kv/store.ts';

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 
 import type { Entry } from '../../../../src/raft/contract/entry.ts';
 import { HEALTHY } from '../../../../src/raft/contract/message.ts';
-import type { LoopEvent } from '../../../../src/server/runtime/contract/loop-types.ts';
+import type { LoopEvent } from '../../../../src/server/contract/loop-types.ts';
 import { readyStateOf } from '../../../../src/server/status/readiness.ts';
 import { DEFAULT_LIMITS } from '../../../../src/wire/node-defaults.ts';
 import { encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';

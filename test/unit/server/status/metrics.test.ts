@@ -4,11 +4,11 @@ import {
   formatMetrics,
   histogramSamples,
   type MetricFamily,
-} from '../../../../src/server/runtime/metrics/exposition.ts';
-import { Histogram } from '../../../../src/server/runtime/metrics/histogram.ts';
-import { NodeMetrics } from '../../../../src/server/runtime/metrics/node-metrics.ts';
-import { RecentDurations } from '../../../../src/server/runtime/metrics/recent-durations.ts';
-import { STAGES, StageTimer } from '../../../../src/server/runtime/metrics/stage-timer.ts';
+} from '../../../../src/server/metrics/exposition.ts';
+import { Histogram } from '../../../../src/server/metrics/histogram.ts';
+import { NodeMetrics } from '../../../../src/server/metrics/node-metrics.ts';
+import { RecentDurations } from '../../../../src/server/metrics/recent-durations.ts';
+import { STAGES, StageTimer } from '../../../../src/server/metrics/stage-timer.ts';
 import { quotaBytes } from '../../../../src/server/status/etcd-metrics.ts';
 import { NATIVE_METRICS } from '../../../../src/server/status/metric-definitions.ts';
 

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 
 import { openAuditLog } from '../../../../../src/server/access/audit/audit-log.ts';
 import { MAX_RECORDED_REJECTIONS } from '../../../../../src/server/access/audit/rejection-rate-limiter.ts';
-import type { AuditRecord } from '../../../../../src/server/runtime/host/audit.ts';
+import type { AuditRecord } from '../../../../../src/server/host/audit.ts';
 import { ManualClock } from '../../../transport/manual-clock.ts';
 
 const REJECTED: AuditRecord = {

@@ -6,7 +6,7 @@ import {
   RATE_LIMIT_WINDOW_MS,
   RejectionRateLimiter,
 } from '../../../../../src/server/access/audit/rejection-rate-limiter.ts';
-import type { AuditRecord } from '../../../../../src/server/runtime/host/audit.ts';
+import type { AuditRecord } from '../../../../../src/server/host/audit.ts';
 import { ManualClock } from '../../../transport/manual-clock.ts';
 
 function rejection(principal: ClientPrincipal, operation = 'put'): AuditRecord {

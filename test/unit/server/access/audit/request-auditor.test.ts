@@ -5,7 +5,7 @@ import { KeyRangeSet } from '../../../../../src/kv/access/key-ranges.ts';
 import type { Operation, TxnStep } from '../../../../../src/kv/contract/operation-and-query-types.ts';
 import type { ClientPrincipal } from '../../../../../src/kv/contract/principal.ts';
 import { parseKeyRange } from '../../../../../src/server/config/key-patterns.ts';
-import type { AuditRecord } from '../../../../../src/server/runtime/host/audit.ts';
+import type { AuditRecord } from '../../../../../src/server/host/audit.ts';
 import type { ClientMessage } from '../../../../../src/wire/messages/client-protocol.ts';
 import { between, bytes, compact, put } from '../../../kv/store.ts';
 import { LoopFixture, write } from '../../loop/loop-fixture.ts';

@@ -3,13 +3,13 @@ import { expect, test } from 'vitest';
 import type { Operation } from '../../../../../src/kv/contract/operation-and-query-types.ts';
 import { createStateMachine } from '../../../../../src/kv/index.ts';
 import type { StateMachine } from '../../../../../src/kv/state-machine.ts';
+import { LeaderView } from '../../../../../src/server/contract/leader-view.ts';
 import {
   AutoCompactor,
   type CompactionPolicy,
   FREED_EVENTS_PER_TURN,
 } from '../../../../../src/server/loop/leader/auto-compactor.ts';
 import { toInternalRequest } from '../../../../../src/server/loop/writes/write-batches.ts';
-import { LeaderView } from '../../../../../src/server/runtime/contract/leader-view.ts';
 import { TimerQueue } from '../../../../../src/server/scheduling/timer-queue.ts';
 import { encodeEnvelope } from '../../../../../src/wire/log/envelope.ts';
 import { encodeOperation } from '../../../../../src/wire/operations/operation-codec.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 
-import type { TransferOutcome } from '../../../../../src/server/runtime/contract/loop-types.ts';
+import type { TransferOutcome } from '../../../../../src/server/contract/loop-types.ts';
 import { asMemberId } from '../../../../../src/wire/names/member-id.ts';
 import { HEARTBEAT_MS, increment, LoopFixture, N1, N2 } from '../loop-fixture.ts';
 

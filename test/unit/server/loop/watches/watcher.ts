@@ -1,8 +1,8 @@
 import type { Operation } from '../../../../../src/kv/index.ts';
 import { createStateMachine } from '../../../../../src/kv/index.ts';
 import type { NodeLimits } from '../../../../../src/server/config/settings.ts';
+import { LeaderView } from '../../../../../src/server/contract/leader-view.ts';
 import { Watches } from '../../../../../src/server/loop/watches/watches.ts';
-import { LeaderView } from '../../../../../src/server/runtime/contract/leader-view.ts';
 import type { Scheduler, SchedulerOptions } from '../../../../../src/server/scheduling/scheduler.ts';
 import { TimerQueue } from '../../../../../src/server/scheduling/timer-queue.ts';
 import type { ClientMessage, ServerMessage } from '../../../../../src/wire/messages/client-protocol.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-import { notLeaderResult } from '../../../../../src/server/runtime/contract/loop-types.ts';
+import { notLeaderResult } from '../../../../../src/server/contract/loop-types.ts';
 import type { ClientMessage } from '../../../../../src/wire/messages/client-protocol.ts';
 import { asMemberId } from '../../../../../src/wire/names/member-id.ts';
 import { encodeOperation } from '../../../../../src/wire/operations/operation-codec.ts';

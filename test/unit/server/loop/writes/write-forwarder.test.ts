@@ -2,10 +2,10 @@ import { expect, it, vi } from 'vitest';
 
 import { SequenceMap } from '../../../../../src/base/sequence-map.ts';
 import { createStateMachine } from '../../../../../src/kv/index.ts';
+import { LeaderView } from '../../../../../src/server/contract/leader-view.ts';
+import type { PeerEffects } from '../../../../../src/server/contract/loop-types.ts';
 import { toWriteRequest, type WriteRequest } from '../../../../../src/server/loop/requests/request-table.ts';
 import { WriteForwarder } from '../../../../../src/server/loop/writes/write-forwarder.ts';
-import { LeaderView } from '../../../../../src/server/runtime/contract/leader-view.ts';
-import type { PeerEffects } from '../../../../../src/server/runtime/contract/loop-types.ts';
 import { asMemberId } from '../../../../../src/wire/names/member-id.ts';
 import { encodeOperation } from '../../../../../src/wire/operations/operation-codec.ts';
 import { INITIAL_FEATURE_LEVEL } from '../../../../../src/wire/versions.ts';

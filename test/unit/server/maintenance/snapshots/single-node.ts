@@ -1,16 +1,16 @@
 /** One node without ports, with a disk in memory and a manual clock. */
 
 import type { MemberId } from '../../../../../src/raft/contract/types.ts';
+import { RecentEvents } from '../../../../../src/server/activity/recent-events.ts';
 import { PeerRouter } from '../../../../../src/server/cluster/peer-router.ts';
 import { Peers } from '../../../../../src/server/cluster/peers.ts';
 import { resolveSettings } from '../../../../../src/server/config/resolve.ts';
+import { type HostClock, type NodeHost } from '../../../../../src/server/host/node-host.ts';
 import type { PinnedSnapshot } from '../../../../../src/server/maintenance/snapshots/on-demand.ts';
 import { NodeRuntime, RuntimeSlot } from '../../../../../src/server/node/node-runtime.ts';
 import { RuntimeLoader } from '../../../../../src/server/node/runtime-loader.ts';
 import type { RuntimeDeps, RuntimeEvent } from '../../../../../src/server/node/runtime-types.ts';
 import { systemHost } from '../../../../../src/server/node/system-host.ts';
-import { RecentEvents } from '../../../../../src/server/runtime/events/recent-events.ts';
-import { type HostClock, type NodeHost } from '../../../../../src/server/runtime/host/node-host.ts';
 import {
   type DataDirectory,
   type DirectoryHandle,

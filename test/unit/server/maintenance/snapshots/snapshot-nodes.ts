@@ -7,6 +7,7 @@ import { expect } from 'vitest';
 
 import { ALL_IN_MEMORY, type MemoryOptions, type StateMachine } from '../../../../../src/kv/index.ts';
 import type { MemberId } from '../../../../../src/raft/contract/types.ts';
+import type { HostClock } from '../../../../../src/server/host/node-host.ts';
 import { BackgroundRateLimiter } from '../../../../../src/server/maintenance/snapshots/background-rate-limiter.ts';
 import { SnapshotInstaller } from '../../../../../src/server/maintenance/snapshots/installer.ts';
 import type { RestoredState } from '../../../../../src/server/maintenance/snapshots/restore.ts';
@@ -14,8 +15,7 @@ import {
   Snapshots,
   type SnapshotsOptions,
 } from '../../../../../src/server/maintenance/snapshots/snapshots.ts';
-import type { HostClock } from '../../../../../src/server/runtime/host/node-host.ts';
-import { StageTimer } from '../../../../../src/server/runtime/metrics/stage-timer.ts';
+import { StageTimer } from '../../../../../src/server/metrics/stage-timer.ts';
 import { TimerQueue } from '../../../../../src/server/scheduling/timer-queue.ts';
 import type { SnapshotFiles } from '../../../../../src/storage/snapshots/snapshot-files.ts';
 import type { PeerMessage, SnapshotManifest } from '../../../../../src/wire/messages/peer-protocol.ts';

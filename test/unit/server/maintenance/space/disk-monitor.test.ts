@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 
+import type { LoopEvent } from '../../../../../src/server/contract/loop-types.ts';
 import { DiskMonitor, POLL_INTERVAL_MS } from '../../../../../src/server/maintenance/space/disk-monitor.ts';
-import type { LoopEvent } from '../../../../../src/server/runtime/contract/loop-types.ts';
 import type { QuorateError } from '../../../../../src/wire/errors.ts';
 import { ManualClock } from '../../../transport/manual-clock.ts';
 

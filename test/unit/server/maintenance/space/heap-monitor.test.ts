@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
 
+import type { LoopEvent } from '../../../../../src/server/contract/loop-types.ts';
+import type { FullGcStats, HeapMeter } from '../../../../../src/server/host/node-host.ts';
 import {
   HeapMonitor,
   nativeBytesOf,
   POLL_INTERVAL_MS,
 } from '../../../../../src/server/maintenance/space/heap-monitor.ts';
-import type { LoopEvent } from '../../../../../src/server/runtime/contract/loop-types.ts';
-import type { FullGcStats, HeapMeter } from '../../../../../src/server/runtime/host/node-host.ts';
 import { ManualClock } from '../../../transport/manual-clock.ts';
 
 const LIMIT = 1_000;
