@@ -3,6 +3,7 @@ import { NodeAccess } from '../../src/server/access/authentication/node-access.t
 import { RecentEvents } from '../../src/server/activity/recent-events.ts';
 import { NodeAdmin } from '../../src/server/admin/node-admin.ts';
 import type { AdminRuntime, NodeAdminDeps } from '../../src/server/admin/node-admin-deps.ts';
+import { ConsoleOrigins } from '../../src/server/cluster/console-origins.ts';
 import { LeaderView } from '../../src/server/contract/leader-view.ts';
 import { NodeMetrics } from '../../src/server/metrics/node-metrics.ts';
 import { systemHost } from '../../src/server/node/system-host.ts';
@@ -31,7 +32,8 @@ export function nodeAdmin(parts: Partial<NodeAdminDeps> = {}, rules = 'auth off'
     current: { serving: null },
     status: () => status,
     condition: () => status,
-    events: new RecentEvents(SILENT, clock, { tls: null }),
+    events: new RecentEvents(SILENT, clock),
+    consoleOrigins: new ConsoleOrigins(false),
     faults: undefined,
     accessSaved: () => Promise.resolve(),
     waitForLongStep: () => Promise.resolve(),

@@ -71,4 +71,4 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
 
 /** The parts of `src/server`. Each may import only those after it. */
 export const SERVER_ORDER =
-  'index.ts node protocols admin recovery loop status access cluster maintenance runtime config scheduling';
+  'index.ts node protocols admin recovery loop status access cluster maintenance event-log activity contract host metrics config scheduling';

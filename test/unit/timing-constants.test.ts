@@ -22,7 +22,7 @@ import * as healthMonitor from '../../src/console/data/health-monitor.ts';
 import * as sessions from '../../src/kv/sessions/session-table.ts';
 import * as diskLatency from '../../src/raft/state/disk-latency.ts';
 import * as heartbeatGaps from '../../src/raft/state/heartbeat-gaps.ts';
-import * as recentEvents from '../../src/server/activity/recent-events.ts';
+import * as linkWarnings from '../../src/server/activity/link-warning-log.ts';
 import * as backupJobs from '../../src/server/admin/backup-jobs.ts';
 import * as drills from '../../src/server/admin/drills.ts';
 import * as copyDetector from '../../src/server/cluster/divergence/copy-detector.ts';
@@ -103,7 +103,7 @@ test('a snapshot transfer leaves time for heartbeats', () => {
 });
 
 test('a repeated report does not expire before its next repetition', () => {
-  expect(recentEvents.DUPLICATE_EXPIRY_MS).toBeGreaterThan(warnings.REPEAT_MS);
+  expect(linkWarnings.DUPLICATE_EXPIRY_MS).toBeGreaterThan(warnings.REPEAT_MS);
   expect(copyDetector.FORGET_MS).toBeGreaterThan(joinRequester.PAUSE_MS);
   expect(joinScheduler.REJECTION_REPORT_MS).toBeGreaterThan(joinRequester.PAUSE_MS);
   expect(peerLinks.REJECTION_REPORT_MS).toBeGreaterThan(links.LINK_TUNING.maxBackoffMs);

@@ -7,8 +7,6 @@ import type { Term } from '../../raft/contract/types.ts';
 import { MAX_TIMEOUT_MULTIPLIER } from '../../raft/state/heartbeat-gaps.ts';
 import type { LinkWarning } from '../../transport/index.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
-import { ConsoleOrigins } from '../cluster/console-origins.ts';
-import type { NodeSettings } from '../config/settings.ts';
 import type { ActiveRuntime } from '../contract/active-runtime.ts';
 import type { LeaderView } from '../contract/leader-view.ts';
 import type { Logger } from '../host/logger.ts';
@@ -16,6 +14,7 @@ import type { HostClock } from '../host/node-host.ts';
 import { BUCKETS_MS } from '../metrics/histogram.ts';
 import { IncidentLog } from '../metrics/incident-log.ts';
 import { LeaderChangeLog } from './leader-change-log.ts';
+import { LinkWarningLog } from './link-warning-log.ts';
 import { NodeEvents } from './node-events.ts';
 import { RequestLoad } from './request-load.ts';
 
@@ -25,7 +24,6 @@ export class RecentEvents {
   readonly links = new LinkWarningLog();
   readonly leaders = new LeaderChangeLog();
   readonly incidents = new IncidentLog();
-  readonly consoleOrigins: ConsoleOrigins;
   readonly #events = new NodeEvents();
   readonly #load = new RequestLoad();
   readonly #clock: HostClock;
@@ -35,8 +33,7 @@ export class RecentEvents {
   #recordedPauseMs = 0;
   #ledTerm: Term | null = null;
 
-  constructor(log: Logger, clock: HostClock, { tls }: Pick<NodeSettings, 'tls'>) {
-    this.consoleOrigins = new ConsoleOrigins(tls !== null);
+  constructor(log: Logger, clock: HostClock) {
     this.#clock = clock;
     this.#startedAt = clock.now();
     this.log = this.#events.wrapLogger(log, () => this.#uptimeMs);
@@ -49,11 +46,6 @@ export class RecentEvents {
 
   get #uptimeMs(): Millis {
     return this.#clock.now() - this.#startedAt;
-  }
-
-  linkUp(peer: string, client: string): void {
-    this.consoleOrigins.addMember(peer, client);
-    this.log.info({ event: 'link-up', peer }, 'link up');
   }
 
   logReady({ leader, term }: LeaderView): void {
@@ -120,26 +112,5 @@ export class RecentEvents {
       load: this.#load.between(sinceMs, uptimeMs),
       bucketsMs: BUCKETS_MS,
     };
-  }
-}
-
-/**
- * How long the node's status keeps showing that two processes use the same node id. While the conflict lasts,
- * the transport repeats its warning every 30 s, which restarts this time.
- */
-export const DUPLICATE_EXPIRY_MS = 60_000;
-
-/** Collects warnings about connections for the node's status. */
-class LinkWarningLog {
-  readonly #duplicateAt = new Map<string, Millis>();
-
-  record({ kind, peer, code, message }: LinkWarning, log: Logger, now: Millis): void {
-    log.warn({ kind, peer, code }, message);
-    if (kind === 'duplicate' && peer !== null) this.#duplicateAt.set(peer, now);
-  }
-
-  /** Returns the node ids that are each in use by two processes at the same time. */
-  duplicateIds(now: Millis): readonly string[] {
-    return [...this.#duplicateAt].flatMap(([peer, at]) => (now - at < DUPLICATE_EXPIRY_MS ? [peer] : []));
   }
 }

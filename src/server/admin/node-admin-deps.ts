@@ -10,6 +10,7 @@ import type { Raft } from '../../raft/raft.ts';
 import type { RequestRejection } from '../access/authorization/rejections.ts';
 import type { RecentEvents } from '../activity/recent-events.ts';
 import type { InitOptions, InitResult } from '../cluster/bootstrap/init-requests.ts';
+import type { ConsoleOrigins } from '../cluster/console-origins.ts';
 import type { LeaderRequests } from '../cluster/members/leader-requests.ts';
 import type { Relay } from '../cluster/relay.ts';
 import type { ActiveRuntime, CurrentRuntime } from '../contract/active-runtime.ts';
@@ -63,7 +64,8 @@ export interface NodeAdminDeps extends Pick<DrillTarget, 'faults'> {
   status(): NodeStatus;
   /** Returns the part of the status that is cheap to compute, so it can be checked for every request. */
   condition(): NodeCondition;
-  readonly events: Pick<RecentEvents, 'since' | 'log' | 'problems' | 'consoleOrigins'>;
+  readonly events: Pick<RecentEvents, 'since' | 'log' | 'problems'>;
+  readonly consoleOrigins: ConsoleOrigins;
   /** The rules that the node last applied (authentication/node-access.ts). */
   readonly access: {
     readonly state: AccessState | null;

@@ -113,7 +113,7 @@ export class NodeAdmin {
   /** Whether a request with these `Origin` and `Host` headers comes from the console of a member. */
   isConsole(origin: string, host: string | undefined): boolean {
     const isMember = (member: string): boolean => this.status().members.some(({ id }) => id === member);
-    return this.node.events.consoleOrigins.isConsole(origin, host, isMember);
+    return this.node.consoleOrigins.isConsole(origin, host, isMember);
   }
 
   /**

@@ -8,35 +8,27 @@
  *             different history     an older copy of a directory
  */
 import { unreachable } from '../../base/assert.ts';
-import type { Clock } from '../../base/clock.ts';
 import type { DecisionLogger } from '../../raft/contract/io.ts';
-import type { LogIndex, MemberId } from '../../raft/contract/types.ts';
+import type { MemberId } from '../../raft/contract/types.ts';
 import type { PeerHello, PeerMessage, PeerMessageOf } from '../../wire/messages/peer-protocol.ts';
 import { memberId, nodeNameOf } from '../../wire/names/member-id.ts';
 import { LEVEL_0_4 } from '../../wire/versions.ts';
-import type { RecentEvents } from '../activity/recent-events.ts';
-import type { ActiveRuntime, CurrentRuntime } from '../contract/active-runtime.ts';
 import { type LoopMessage, notLeaderResult } from '../contract/loop-types.ts';
+import { createDecisionLogger } from '../host/logger.ts';
 import type { StateComparison } from '../maintenance/integrity/state-comparison.ts';
-import type { Snapshots } from '../maintenance/snapshots/snapshots.ts';
 import type { PeerMetrics } from '../metrics/peer-metrics.ts';
 import type { BootstrapRunner } from './bootstrap/bootstrap-runner.ts';
 import type { ForkDetector } from './divergence/fork-detector.ts';
 import type { RollbackDetector } from './divergence/rollback-detector.ts';
+import type { MemberSearch } from './member-search.ts';
 import type { ClusterMembers } from './members/cluster-members.ts';
 import type { LeaderRequests } from './members/leader-requests.ts';
 import type { SupportedFeatureLevels } from './members/supported-feature-levels.ts';
 import type { PeerTable } from './peer-table.ts';
 import { tracePeerMessage } from './peer-trace.ts';
+import type { PeersDeps } from './peers-deps.ts';
 import type { Relay } from './relay.ts';
 import type { VoterClocks } from './voter-clocks.ts';
-
-/** The runtime, as its peers use it. */
-export interface PeerRuntime extends ActiveRuntime {
-  readonly snapshots: Snapshots;
-  onLogRegressed(proof: string): void;
-  onStateDiverged(index: LogIndex, majority: readonly MemberId[]): void;
-}
 
 /** The parts that last as long as the peer connections. The other owners belong to the runtime. */
 export interface MessageOwners {
@@ -46,6 +38,7 @@ export interface MessageOwners {
   readonly states: StateComparison;
   readonly bootstrapping: BootstrapRunner;
   readonly members: ClusterMembers;
+  readonly search: MemberSearch;
   readonly levels: SupportedFeatureLevels;
   readonly leaderRequests: LeaderRequests;
   readonly relay: Relay;
@@ -55,23 +48,21 @@ export interface MessageOwners {
   flush(): void;
 }
 
-interface PeerRouterParts {
-  readonly owners: MessageOwners;
-  readonly current: CurrentRuntime<PeerRuntime>;
-  readonly clock: Pick<Clock, 'now'>;
-  readonly recentEvents: RecentEvents;
-  readonly trace: DecisionLogger | undefined;
-}
-
 export class PeerRouter {
-  readonly #parts: PeerRouterParts;
+  readonly #owners: MessageOwners;
+  readonly #node: PeersDeps;
+  readonly #trace: DecisionLogger | undefined;
 
-  constructor(parts: PeerRouterParts) {
-    this.#parts = parts;
+  constructor(owners: MessageOwners, node: PeersDeps) {
+    this.#owners = owners;
+    this.#node = node;
+    this.#trace = createDecisionLogger('trace', node.recentEvents.log);
   }
 
   onMessages(name: string, frame: readonly PeerMessage[]): void {
-    const { owners, current, trace } = this.#parts;
+    const owners = this.#owners;
+    const { current } = this.#node;
+    const trace = this.#trace;
     const { peer, client } = owners.table.connectionTo(name);
     const { linked } = owners.table;
     if (trace !== undefined) for (const message of frame) tracePeerMessage(trace, 'received', peer, message);
@@ -91,12 +82,13 @@ export class PeerRouter {
   }
 
   #route(peer: MemberId, message: PeerMessage, forLoop: LoopMessage[]): void {
-    const { owners, current, clock } = this.#parts;
+    const owners = this.#owners;
+    const { current, host } = this.#node;
     const runtime = current.running;
     switch (message.type) {
       // The Raft core, in the loop.
       case 'raft':
-        owners.metrics.recordReceived(peer, message.message, clock.now());
+        owners.metrics.recordReceived(peer, message.message, host.clock.now());
         return void forLoop.push(message);
       case 'arriving':
         return void forLoop.push(message);
@@ -185,19 +177,22 @@ export class PeerRouter {
    * may be pending, so writes that never get a response would eventually block it.
    */
   #rejectWrites(peer: MemberId, { batch, requests }: PeerMessageOf<'forward'>): void {
-    const { owners } = this.#parts;
+    const owners = this.#owners;
     owners.send(peer, { type: 'forwarded', batch, results: requests.map(() => notLeaderResult()) });
     owners.flush();
   }
 
   onLinkUp(name: string, hello: PeerHello): void {
-    const { owners, clock, recentEvents } = this.#parts;
+    const owners = this.#owners;
+    const { host, recentEvents, consoleOrigins } = this.#node;
     const peer = memberId(name, hello.incarnation);
     owners.table.add(name, { peer, client: hello.client });
     owners.members.onLinkUp(peer, hello.zone);
     const negotiatedLevel = owners.levels.linkUp(peer, hello.maxLevel);
-    recentEvents.linkUp(name, hello.client);
-    owners.metrics.recordLinkUp(name, hello.processId, clock.now());
+    owners.search.setLinkFailure(name, null);
+    consoleOrigins.addMember(name, hello.client);
+    recentEvents.log.info({ event: 'link-up', peer: name }, 'link up');
+    owners.metrics.recordLinkUp(name, hello.processId, host.clock.now());
     owners.forks.linkUp(peer);
     if (negotiatedLevel >= LEVEL_0_4) owners.clocks.linkUp(peer);
     owners.bootstrapping.linkUp(hello);
@@ -205,7 +200,8 @@ export class PeerRouter {
   }
 
   onLinkDown(name: string, reason: string): void {
-    const { owners, recentEvents } = this.#parts;
+    const owners = this.#owners;
+    const { recentEvents } = this.#node;
     const { peer } = owners.table.connectionTo(name);
     const wasLinked = owners.table.remove(name);
     owners.forks.linkDown(peer);
@@ -219,14 +215,16 @@ export class PeerRouter {
 
   /** Tells the owners behind the fork gate that the peer's messages now reach them. */
   #onLinked(peer: MemberId, client: string): void {
-    const { owners, current } = this.#parts;
+    const owners = this.#owners;
+    const { current } = this.#node;
     owners.rollbacks.linkUp(peer);
     current.running?.post({ type: 'peerUp', peer, client });
     owners.leaderRequests.recheck();
   }
 
   #onUnlinked(peer: MemberId, { closed }: { readonly closed: boolean }): void {
-    const { owners, current } = this.#parts;
+    const owners = this.#owners;
+    const { current } = this.#node;
     owners.relay.linkDown(peer);
     owners.rollbacks.linkDown(peer);
     owners.states.peerDown(peer);

@@ -1,11 +1,20 @@
+import type { LogIndex, MemberId } from '../../raft/contract/types.ts';
 import type { Genesis } from '../../wire/messages/peer-protocol.ts';
 import type { RecentEvents } from '../activity/recent-events.ts';
 import type { NodeSettings } from '../config/settings.ts';
-import type { CurrentRuntime } from '../contract/active-runtime.ts';
+import type { ActiveRuntime, CurrentRuntime } from '../contract/active-runtime.ts';
 import type { NodeDirectory, NodeHost } from '../host/node-host.ts';
+import type { Snapshots } from '../maintenance/snapshots/snapshots.ts';
+import type { ConsoleOrigins } from './console-origins.ts';
 import type { LeaderTasks } from './members/leader-requests.ts';
-import type { PeerRuntime } from './peer-router.ts';
 import type { RelayDeps } from './relay.ts';
+
+/** The runtime, as its peers use it. */
+export interface PeerRuntime extends ActiveRuntime {
+  readonly snapshots: Snapshots;
+  onLogRegressed(proof: string): void;
+  onStateDiverged(index: LogIndex, majority: readonly MemberId[]): void;
+}
 
 /** What `Peers` and its parts are given by the node. */
 export interface PeersDeps {
@@ -13,6 +22,7 @@ export interface PeersDeps {
   readonly directory: NodeDirectory;
   readonly host: NodeHost;
   readonly recentEvents: RecentEvents;
+  readonly consoleOrigins: ConsoleOrigins;
   readonly current: CurrentRuntime<PeerRuntime>;
   /** Carries out the administrative requests of peers. */
   readonly admin: LeaderTasks & Pick<RelayDeps, 'report'>;

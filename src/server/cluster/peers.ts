@@ -90,7 +90,7 @@ export class Peers implements PeerEffects, MessageOwners {
     // After a restart during a partition, the consoles of the other side must still be able to read the
     // status.
     for (const [id, client] of table.lastClients) {
-      if (members.hasName(id)) recentEvents.consoleOrigins.addMember(id, client);
+      if (members.hasName(id)) node.consoleOrigins.addMember(id, client);
     }
     const messaging = { ...admin, clock, send, newRequestId: newId };
     this.leaderRequests = new LeaderRequests({
@@ -188,19 +188,15 @@ export class Peers implements PeerEffects, MessageOwners {
   }
 
   #createLinks(options: PeerLinksOptions): PeerLinks {
-    const { host, current, recentEvents } = this.#node;
-    const { clock } = host;
-    const router = new PeerRouter({ owners: this, current, clock, recentEvents, trace: this.#trace });
+    const { host, current } = this.#node;
+    const router = new PeerRouter(this, this.#node);
     // A retired node keeps no link. So the others miss it, and it only exchanges join requests with them.
     const retired = this.#identity.retired === null ? {} : { peers: [], members: new Map() };
-    const timeoutMultiplier = (): number => current.serving?.raft.timeoutMultiplier(clock.now()) ?? 1;
+    const timeoutMultiplier = (): number => current.serving?.raft.timeoutMultiplier(host.clock.now()) ?? 1;
     return new PeerLinks(
       { ...options, ...retired, timeoutMultiplier },
       {
-        onUp: (peer, hello) => {
-          this.search.setLinkFailure(peer, null);
-          router.onLinkUp(peer, hello);
-        },
+        onUp: (peer, hello) => router.onLinkUp(peer, hello),
         onDown: (peer, reason) => router.onLinkDown(peer, reason),
         onMessages: (peer, messages) => router.onMessages(peer, messages),
         onJoinRequest: (request, sender) => this.joinResponder.respond(request, sender),

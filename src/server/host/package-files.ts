@@ -1,6 +1,6 @@
 /**
  * Locates files of this package. A fixed path relative to this source file would not work, because bundling
- * moves the code to another depth: from `dist/server/runtime/host/` to `dist/bin/`.
+ * moves the code to another depth: from `dist/server/host/` to `dist/bin/`.
  */
 import { readFileSync } from 'node:fs';
 import * as v from 'valibot';

@@ -27,6 +27,7 @@ import { RecentEvents } from '../activity/recent-events.ts';
 import { createLeaderTasks, reportToPeer } from '../admin/call-route.ts';
 import { NodeAdmin } from '../admin/node-admin.ts';
 import { type InitOptions, InitRequests, type InitResult } from '../cluster/bootstrap/init-requests.ts';
+import { ConsoleOrigins } from '../cluster/console-origins.ts';
 import { openNodeDirectory } from '../cluster/node-directory.ts';
 import { Peers } from '../cluster/peers.ts';
 import { withBoundPorts } from '../config/bound-ports.ts';
@@ -98,6 +99,7 @@ export class RunningNode {
   readonly #disk: DiskMonitor;
   readonly #heap: HeapMonitor | null;
   readonly #recentEvents: RecentEvents;
+  readonly #consoleOrigins: ConsoleOrigins;
   readonly #nextStart: RestartReadinessChecker | undefined;
   #run: NodeRun | undefined;
   #state = INITIAL_STATE;
@@ -111,7 +113,8 @@ export class RunningNode {
     this.#host = host;
     this.#started = captureStartTime(host);
     this.#settings = settings;
-    this.#recentEvents = new RecentEvents(log, host.clock, settings);
+    this.#recentEvents = new RecentEvents(log, host.clock);
+    this.#consoleOrigins = new ConsoleOrigins(settings.tls !== null);
     this.#log = this.#recentEvents.log;
     const current = this.#current;
     this.#clients = createClientServices(settings.limits, host, (event) => current.serving?.post(event));
@@ -143,6 +146,7 @@ export class RunningNode {
         status: () => this.status(),
         condition: () => this.#condition,
         events: this.#recentEvents,
+        consoleOrigins: this.#consoleOrigins,
         faults: host.faults,
         access: this.#access,
         accessSaved: () => this.#storedAccess.saved,
@@ -261,7 +265,7 @@ export class RunningNode {
     const handlers: NodeHandlers = {
       ...this.#protocols.handlers,
       onPeer: (socket, id) => (this.#peers === null ? socket.terminate() : this.#peers.accept(socket, id)),
-      isOriginAllowed: (origin) => this.#recentEvents.consoleOrigins.isAllowed(origin),
+      isOriginAllowed: (origin) => this.#consoleOrigins.isAllowed(origin),
     };
     this.#storedAccess.load(await this.#host.readAccessFile(this.#settings.dataDir));
     const hasUnreadableRules = this.#access.source === 'corrupt file';
@@ -418,6 +422,7 @@ export class RunningNode {
       directory,
       host: this.#host,
       recentEvents: this.#recentEvents,
+      consoleOrigins: this.#consoleOrigins,
       current: this.#current,
       admin: {
         ...createLeaderTasks(this.#admin),

@@ -2,8 +2,10 @@
 
 import type { MemberId } from '../../../../../src/raft/contract/types.ts';
 import { RecentEvents } from '../../../../../src/server/activity/recent-events.ts';
+import { ConsoleOrigins } from '../../../../../src/server/cluster/console-origins.ts';
 import { PeerRouter } from '../../../../../src/server/cluster/peer-router.ts';
 import { Peers } from '../../../../../src/server/cluster/peers.ts';
+import type { PeersDeps } from '../../../../../src/server/cluster/peers-deps.ts';
 import { resolveSettings } from '../../../../../src/server/config/resolve.ts';
 import { type HostClock, type NodeHost } from '../../../../../src/server/host/node-host.ts';
 import type { PinnedSnapshot } from '../../../../../src/server/maintenance/snapshots/on-demand.ts';
@@ -84,8 +86,9 @@ export class SingleNode {
     };
     const log = { error: record, warn: record, info: record, debug: record };
     const { current } = this;
-    const recentEvents = new RecentEvents(log, host.clock, settings);
-    const peers = new Peers({
+    const recentEvents = new RecentEvents(log, host.clock);
+    const node: PeersDeps = {
+      consoleOrigins: new ConsoleOrigins(false),
       settings,
       directory,
       host,
@@ -95,10 +98,11 @@ export class SingleNode {
       bootstrapped: unused,
       rejoin: unused,
       failed: (error) => void this.failures.push(error),
-    });
+    };
+    const peers = new Peers(node);
     peers.send = (peer, message) => this.onPeerMessage(peer, message);
     this.peers = peers;
-    this.router = new PeerRouter({ owners: peers, current, clock, recentEvents, trace: undefined });
+    this.router = new PeerRouter(peers, node);
     const deps: RuntimeDeps = {
       settings,
       host,
