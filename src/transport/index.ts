@@ -14,6 +14,7 @@ export type {
   KnownMembers,
   LinkWarning,
   PeerEndpoint,
+  PeerLinksHandlers,
   PeerLinksOptions,
   RejectedPeer,
 } from './peers/peer-links-types.ts';

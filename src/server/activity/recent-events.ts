@@ -73,7 +73,7 @@ export class RecentEvents {
     this.#sampleExpiryDelays(runtime, now);
   }
 
-  #sampleExpiryDelays({ machine, meters }: Pick<ActiveRuntime, 'machine' | 'meters'>, now: Millis): void {
+  #sampleExpiryDelays({ machine, meters }: ActiveRuntime, now: Millis): void {
     const { overdueLease, clusterTimePausedMs } = meters;
     if (overdueLease?.isInGrace === true) {
       this.incidents.recordSecond('lease-grace', now, { lastedMs: overdueLease.overdueMs });
@@ -87,10 +87,7 @@ export class RecentEvents {
     }
   }
 
-  #sampleIncidents(
-    { loop, meters, raft }: Pick<ActiveRuntime, 'loop' | 'meters' | 'raft'>,
-    now: Millis,
-  ): void {
+  #sampleIncidents({ loop, meters, raft }: ActiveRuntime, now: Millis): void {
     const { incidents } = this;
     const overloads = meters.rejections.get('OVERLOADED') ?? 0;
     const corruptions = this.problems.get('CORRUPT') ?? 0;

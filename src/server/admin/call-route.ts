@@ -9,7 +9,7 @@ import { ROUTES } from '../../admin/routes.ts';
 import { DEFAULT_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
 import type { RouteCall } from '../../wire/messages/peer-protocol.ts';
-import type { LeaderTasks } from '../cluster/members/leader-requests.ts';
+import type { PeersDeps } from '../cluster/peers-deps.ts';
 import type { AdminRequest, HandledRouteName } from './handler.ts';
 import { HANDLERS } from './handlers.ts';
 import type { AdminCaller, NodeAdmin } from './node-admin.ts';
@@ -66,9 +66,10 @@ export function requirePermission(
   admin.require(caller, { permission }, operationOf(route, query));
 }
 
-/** Returns how the node checks and runs the requests for the leader. It never passes one on again. */
-export function createLeaderTasks(admin: NodeAdmin): LeaderTasks {
+/** Returns how the node checks and runs the requests of its peers. It never passes one on again. */
+export function createPeerTasks(admin: NodeAdmin): PeersDeps['admin'] {
   return {
+    report: (call, caller) => reportToPeer(admin, call, caller),
     authorize: async (caller, timeoutMs, task) => {
       await admin.catchUp(timeoutMs);
       if (task.type !== 'route') admin.require(caller, { permission: 'all' }, 'members');

@@ -44,12 +44,7 @@ export class NodeAdmin {
   constructor(node: NodeAdminDeps, limits: NodeLimits) {
     this.node = node;
     this.limits = limits;
-    this.drills = new Drills({
-      faults: node.faults,
-      status: () => node.status(),
-      current: node.current,
-      client: this.ownClient,
-    });
+    this.drills = new Drills({ ...node, client: this.ownClient });
     this.backups = new BackupRecords(node, this.ownClient);
     this.metricsPage = new MetricsPage(node, this.drills, this.backups);
     this.probeStatus = new ProbeStatus(node, this.ownClient);

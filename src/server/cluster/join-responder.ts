@@ -9,6 +9,7 @@ import type { CurrentRuntime } from '../contract/active-runtime.ts';
 import type { HostClock, NodeDirectory } from '../host/node-host.ts';
 import { CopyDetector, type NodeCopy } from './divergence/copy-detector.ts';
 import type { ForkDetector } from './divergence/fork-detector.ts';
+import type { MemberSearch } from './member-search.ts';
 import type { ClusterMembers } from './members/cluster-members.ts';
 import { isRecoveredFrom, latestGenesisOf } from './members/genesis-members.ts';
 import { notAMemberMessage } from './members/membership-plans.ts';
@@ -23,8 +24,7 @@ interface JoinResponderParts {
   readonly current: CurrentRuntime;
   /** Forwards a request to all connected peers. */
   broadcast(request: JoinRequest): void;
-  /** Called when the request of `member` shows a cluster or a membership that this node has missed. */
-  onGreeted(member: string): void;
+  readonly search: MemberSearch;
 }
 
 export class JoinResponder {
@@ -56,7 +56,7 @@ export class JoinResponder {
    * connected to the new address.
    */
   #respondToNode(request: JoinRequest, { certified }: ExpectedPeerIds): PeerMessage {
-    const { directory, members, forks, links, current } = this.#parts;
+    const { directory, members, forks, links, current, search } = this.#parts;
     const { nodeId, retired } = this.#identity;
     const newest = latestGenesisOf(directory.identity);
     if (newest !== null && isRecoveredFrom(newest, request.clusterId)) {
@@ -67,7 +67,10 @@ export class JoinResponder {
     }
     // `forks` does not call this if the request proves a fork, so such a greeting is not recorded.
     const ordinary = (): PeerMessage => {
-      if (members.recordGreeting(request, certified)) this.#parts.onGreeted(request.nodeId);
+      if (members.recordGreeting(request, certified)) {
+        search.onExistingClusterFound(request.nodeId);
+        search.requests.requestNow();
+      }
       return members.respondToJoin(request, current.serving, links);
     };
     const own = directory.identity.genesis?.clusterId;

@@ -14,7 +14,7 @@ import type { ForkDetector } from './divergence/fork-detector.ts';
 import type { ClusterMembers } from './members/cluster-members.ts';
 import { clusterIdOf, isRecoveredFrom } from './members/genesis-members.ts';
 import { JoinScheduler } from './members/join-scheduler.ts';
-import { buildJoinRequest } from './members/self-descriptions.ts';
+import { localPeerAddress } from './members/link-options.ts';
 import type { PeerTable } from './peer-table.ts';
 import type { PeersDeps } from './peers-deps.ts';
 
@@ -57,8 +57,7 @@ export class MemberSearch {
       {
         clock: host.clock,
         everyMs: SEARCH_ELECTION_TIMEOUTS * settings.maxElectionTimeoutMs,
-        buildRequest: () =>
-          buildJoinRequest(settings, directory.identity, host.levels ?? FEATURE_LEVELS, forks.outline),
+        buildRequest: () => this.#buildJoinRequest(),
         peers: () => this.#joinTargets(),
         missing: () => this.#missingMembers(),
         onPoll: () => {
@@ -157,6 +156,26 @@ export class MemberSearch {
     if (roster !== null && isRecoveredFrom(recoveredCluster, clusterIdOf(node.directory.identity))) {
       node.rejoin(() => node.directory.yieldToRecoveredCluster(recoveredCluster, roster));
     }
+  }
+
+  #buildJoinRequest(): JoinRequest {
+    const { settings, directory, host } = this.#parts.node;
+    const { incarnation, genesis, memberSince, replaces } = directory.identity;
+    const { min: minLevel, max: maxLevel } = host.levels ?? FEATURE_LEVELS;
+    return {
+      type: 'joinRequest',
+      clusterName: settings.clusterName,
+      clusterId: clusterIdOf(directory.identity),
+      nodeId: settings.id,
+      incarnation,
+      address: localPeerAddress(settings),
+      zone: settings.zone,
+      memberSince: genesis === null ? null : memberSince,
+      replaces: replaces === null ? null : (replaces.incarnation ?? incarnation),
+      outline: this.#parts.forks.outline,
+      minLevel,
+      maxLevel,
+    };
   }
 
   /** Returns all other nodes if this node is not a member, or if its runtime has no leader; otherwise none. */

@@ -8,165 +8,94 @@
  *             different history     an older copy of a directory
  */
 import { unreachable } from '../../base/assert.ts';
-import type { DecisionLogger } from '../../raft/contract/io.ts';
 import type { MemberId } from '../../raft/contract/types.ts';
-import type { PeerHello, PeerMessage, PeerMessageOf } from '../../wire/messages/peer-protocol.ts';
+import type { ExpectedPeerIds, LinkWarning, PeerLinksHandlers } from '../../transport/index.ts';
+import type {
+  JoinRequest,
+  LinkMessage,
+  PeerHello,
+  PeerMessage,
+  PeerStatus,
+} from '../../wire/messages/peer-protocol.ts';
 import { memberId, nodeNameOf } from '../../wire/names/member-id.ts';
 import { LEVEL_0_4 } from '../../wire/versions.ts';
 import { type LoopMessage, notLeaderResult } from '../contract/loop-types.ts';
-import { createDecisionLogger } from '../host/logger.ts';
-import type { StateComparison } from '../maintenance/integrity/state-comparison.ts';
-import type { PeerMetrics } from '../metrics/peer-metrics.ts';
-import type { BootstrapRunner } from './bootstrap/bootstrap-runner.ts';
-import type { ForkDetector } from './divergence/fork-detector.ts';
-import type { RollbackDetector } from './divergence/rollback-detector.ts';
-import type { MemberSearch } from './member-search.ts';
-import type { ClusterMembers } from './members/cluster-members.ts';
-import type { LeaderRequests } from './members/leader-requests.ts';
-import type { SupportedFeatureLevels } from './members/supported-feature-levels.ts';
-import type { PeerTable } from './peer-table.ts';
-import { tracePeerMessage } from './peer-trace.ts';
-import type { PeersDeps } from './peers-deps.ts';
-import type { Relay } from './relay.ts';
-import type { VoterClocks } from './voter-clocks.ts';
+import type { Peers } from './peers.ts';
 
-/** The parts that last as long as the peer connections. The other owners belong to the runtime. */
-export interface MessageOwners {
-  readonly table: PeerTable;
-  readonly forks: ForkDetector;
-  readonly rollbacks: RollbackDetector;
-  readonly states: StateComparison;
-  readonly bootstrapping: BootstrapRunner;
-  readonly members: ClusterMembers;
-  readonly search: MemberSearch;
-  readonly levels: SupportedFeatureLevels;
-  readonly leaderRequests: LeaderRequests;
-  readonly relay: Relay;
-  readonly clocks: VoterClocks;
-  readonly metrics: PeerMetrics;
-  send(peer: MemberId, message: PeerMessage): void;
-  flush(): void;
-}
+export class PeerRouter implements PeerLinksHandlers {
+  readonly #peers: Peers;
 
-export class PeerRouter {
-  readonly #owners: MessageOwners;
-  readonly #node: PeersDeps;
-  readonly #trace: DecisionLogger | undefined;
-
-  constructor(owners: MessageOwners, node: PeersDeps) {
-    this.#owners = owners;
-    this.#node = node;
-    this.#trace = createDecisionLogger('trace', node.recentEvents.log);
+  constructor(peers: Peers) {
+    this.#peers = peers;
   }
 
-  onMessages(name: string, frame: readonly PeerMessage[]): void {
-    const owners = this.#owners;
-    const { current } = this.#node;
-    const trace = this.#trace;
-    const { peer, client } = owners.table.connectionTo(name);
-    const { linked } = owners.table;
-    if (trace !== undefined) for (const message of frame) tracePeerMessage(trace, 'received', peer, message);
+  onMessages(name: string, frame: readonly LinkMessage[]): void {
+    const peers = this.#peers;
+    const { peer, client } = peers.table.connectionTo(name);
+    for (const message of frame) peers.trace('received', peer, message);
     // For the rest of this node, a peer with another history is not connected.
-    if (owners.forks.receiveAndCheckFork(peer, frame)) {
-      if (linked.delete(peer)) this.#onUnlinked(peer, { closed: false });
-      return owners.flush();
+    if (peers.forks.receiveAndCheckFork(peer, frame)) {
+      this.#unlink(peer, { closed: false });
+      return peers.flush();
     }
-    if (!linked.has(peer)) {
-      linked.set(peer, client);
-      this.#onLinked(peer, client);
-    }
+    if (!peers.linked.has(peer)) this.#link(peer, client);
     const messages: LoopMessage[] = [];
-    for (const message of owners.rollbacks.filter(peer, frame)) this.#route(peer, message, messages);
+    for (const message of peers.rollbacks.filter(peer, frame)) this.#route(peer, message, messages);
     // The loop gets its messages in one event. Even without any, its turn does what the others have left due.
-    current.running?.post({ type: 'peerMessages', peer, messages });
+    const runtime = peers.node.current.running;
+    if (runtime === null) this.#rejectForwardedWrites(peer, messages);
+    else runtime.post({ type: 'peerMessages', peer, messages });
   }
 
-  #route(peer: MemberId, message: PeerMessage, forLoop: LoopMessage[]): void {
-    const owners = this.#owners;
-    const { current, host } = this.#node;
-    const runtime = current.running;
+  #route(peer: MemberId, message: LinkMessage, forLoop: LoopMessage[]): void {
+    const peers = this.#peers;
+    const { current, host } = peers.node;
     switch (message.type) {
-      // The Raft core, in the loop.
-      case 'raft':
-        owners.metrics.recordReceived(peer, message.message, host.clock.now());
+      case 'raft': // The loop's Raft core
+        peers.metrics.recordReceived(peer, message.message, host.clock.now());
         return void forLoop.push(message);
-      case 'arriving':
-        return void forLoop.push(message);
-
-      // The loop's write path.
-      case 'forward':
-        return runtime === null ? this.#rejectWrites(peer, message) : void forLoop.push(message);
+      case 'arriving': // The loop's Raft core
+      case 'forward': // The loop's WritePath
       case 'forwarded':
-        return void forLoop.push(message);
-
-      // The loop's read path.
-      case 'readIndex':
+      case 'readIndex': // The loop's ReadPath
       case 'readIndexResponse':
+      case 'space': // The loop's PressureTracker
         return void forLoop.push(message);
-
-      // The loop's tracker of disk and memory pressure.
-      case 'space':
-        return void forLoop.push(message);
-
       case 'snapshotRequest':
       case 'snapshot':
       case 'partRequest':
       case 'part':
-        return runtime?.snapshots.receive(peer, message);
-
+        return current.running?.snapshots.receive(peer, message);
       case 'logRegression':
-        return runtime?.onLogRegressed(
+        return current.running?.onLogRegressed(
           `${nodeNameOf(peer)} has acknowledged entries that are missing from this node's log`,
         );
-
       case 'stateDigest':
-        return owners.states.receive(peer, message);
-
+        return peers.states.receive(peer, message);
       case 'genesis':
       case 'initPoll':
       case 'initResponse':
       case 'initAgreed':
-        return owners.bootstrapping.receive(nodeNameOf(peer), message);
-
+        return peers.bootstrapping.receive(nodeNameOf(peer), message);
       case 'joinRequest':
-        return owners.members.handleForwardedJoin(message, current.serving);
-
+        return peers.members.handleForwardedJoin(message, current.serving);
       case 'adminRequest':
-        return message.task.type === 'report'
-          ? owners.relay.onRequest(peer, message, message.task.call)
-          : owners.leaderRequests.onRequest(peer, message, message.task);
-      // Only the one that has sent the request knows its id.
-      case 'adminResponse':
-        owners.relay.onResponse(peer, message);
-        return owners.leaderRequests.onResponse(peer, message);
-
+        if (message.task.type === 'report') return peers.relay.onRequest(peer, message, message.task.call);
+        return peers.leaderRequests.onRequest(peer, message, message.task);
+      case 'adminResponse': // Only the one that has sent the request knows its id.
+        peers.relay.onResponse(peer, message);
+        return peers.leaderRequests.onResponse(peer, message);
       case 'clockRequest':
       case 'clockResponse':
-        return owners.clocks.receive(peer, message);
-
-      // The fork gate has read these.
-      case 'outline':
+        return peers.clocks.receive(peer, message);
+      case 'outline': // The fork gate, above
       case 'forked':
-        return;
-
-      // The rollback gate has read these.
-      case 'durableWrites':
+      case 'durableWrites': // The rollback gate, above
       case 'rememberedWrites':
-        return;
-
-      // These are exchanged instead of a hello, by members/join-scheduler.ts and members/peer-poller.ts.
-      case 'admitted':
+      case 'admitted': // MemberSearch, as the response to its own join request
       case 'recoveredCluster':
-      case 'peerStatus':
+      case 'peerStatus': // PeerPoller, through `onPeerStatus`
         return;
-
-      // The transport keeps these to itself (transport/peers/peer-link.ts).
-      case 'hello':
-      case 'reject':
-      case 'ping':
-      case 'piece':
-        return;
-
       default:
         return unreachable(message);
     }
@@ -176,60 +105,71 @@ export class PeerRouter {
    * Responds to forwarded writes that arrive while no Raft core runs. The sender limits how many bytes of them
    * may be pending, so writes that never get a response would eventually block it.
    */
-  #rejectWrites(peer: MemberId, { batch, requests }: PeerMessageOf<'forward'>): void {
-    const owners = this.#owners;
-    owners.send(peer, { type: 'forwarded', batch, results: requests.map(() => notLeaderResult()) });
-    owners.flush();
+  #rejectForwardedWrites(peer: MemberId, messages: readonly LoopMessage[]): void {
+    for (const { batch, requests } of messages.filter((each) => each.type === 'forward')) {
+      this.#peers.sendNow(peer, { type: 'forwarded', batch, results: requests.map(notLeaderResult) });
+    }
   }
 
-  onLinkUp(name: string, hello: PeerHello): void {
-    const owners = this.#owners;
-    const { host, recentEvents, consoleOrigins } = this.#node;
+  /** A join request and a peer status arrive instead of a hello, on a connection of their own. */
+  onJoinRequest(request: JoinRequest, sender: ExpectedPeerIds): PeerMessage {
+    return this.#peers.joinResponder.respond(request, sender);
+  }
+
+  onPeerStatus(status: PeerStatus): PeerStatus {
+    return this.#peers.peerPoller.respond(status);
+  }
+
+  onWarning(warning: LinkWarning): void {
+    this.#peers.search.onLinkWarning(warning);
+  }
+
+  onUp(name: string, hello: PeerHello): void {
+    const peers = this.#peers;
+    const { host, recentEvents, consoleOrigins } = peers.node;
     const peer = memberId(name, hello.incarnation);
-    owners.table.add(name, { peer, client: hello.client });
-    owners.members.onLinkUp(peer, hello.zone);
-    const negotiatedLevel = owners.levels.linkUp(peer, hello.maxLevel);
-    owners.search.setLinkFailure(name, null);
+    peers.table.add(name, { peer, client: hello.client });
+    peers.members.onLinkUp(peer, hello.zone);
+    const negotiatedLevel = peers.levels.linkUp(peer, hello.maxLevel);
+    peers.search.setLinkFailure(name, null);
     consoleOrigins.addMember(name, hello.client);
     recentEvents.log.info({ event: 'link-up', peer: name }, 'link up');
-    owners.metrics.recordLinkUp(name, hello.processId, host.clock.now());
-    owners.forks.linkUp(peer);
-    if (negotiatedLevel >= LEVEL_0_4) owners.clocks.linkUp(peer);
-    owners.bootstrapping.linkUp(hello);
-    this.#onLinked(peer, hello.client);
+    peers.metrics.recordLinkUp(name, hello.processId, host.clock.now());
+    peers.forks.linkUp(peer);
+    if (negotiatedLevel >= LEVEL_0_4) peers.clocks.linkUp(peer);
+    peers.bootstrapping.linkUp(hello);
+    this.#link(peer, hello.client);
   }
 
-  onLinkDown(name: string, reason: string): void {
-    const owners = this.#owners;
-    const { recentEvents } = this.#node;
-    const { peer } = owners.table.connectionTo(name);
-    const wasLinked = owners.table.remove(name);
-    owners.forks.linkDown(peer);
-    owners.members.onLinkDown(peer);
-    owners.levels.linkDown(peer);
-    owners.clocks.linkDown(peer);
-    recentEvents.log.info({ event: 'link-down', peer: name, reason }, 'link down');
-    owners.bootstrapping.linkDown(name);
-    if (wasLinked) this.#onUnlinked(peer, { closed: reason === 'closed' });
+  onDown(name: string, reason: string): void {
+    const peers = this.#peers;
+    const peer = peers.table.remove(name);
+    peers.forks.linkDown(peer);
+    peers.members.onLinkDown(peer);
+    peers.levels.linkDown(peer);
+    peers.clocks.linkDown(peer);
+    peers.node.recentEvents.log.info({ event: 'link-down', peer: name, reason }, 'link down');
+    peers.bootstrapping.linkDown(name);
+    this.#unlink(peer, { closed: reason === 'closed' });
   }
 
-  /** Tells the owners behind the fork gate that the peer's messages now reach them. */
-  #onLinked(peer: MemberId, client: string): void {
-    const owners = this.#owners;
-    const { current } = this.#node;
-    owners.rollbacks.linkUp(peer);
-    current.running?.post({ type: 'peerUp', peer, client });
-    owners.leaderRequests.recheck();
+  /** Tells the owners behind the fork gate that the peer's messages reach them. */
+  #link(peer: MemberId, client: string): void {
+    const { table, rollbacks, node, leaderRequests } = this.#peers;
+    table.linked.set(peer, client);
+    rollbacks.linkUp(peer);
+    node.current.running?.post({ type: 'peerUp', peer, client });
+    leaderRequests.recheck();
   }
 
-  #onUnlinked(peer: MemberId, { closed }: { readonly closed: boolean }): void {
-    const owners = this.#owners;
-    const { current } = this.#node;
-    owners.relay.linkDown(peer);
-    owners.rollbacks.linkDown(peer);
-    owners.states.peerDown(peer);
-    current.running?.snapshots.peerDown(peer);
-    current.running?.post({ type: 'peerDown', peer, closed });
-    owners.leaderRequests.recheck();
+  #unlink(peer: MemberId, { closed }: { readonly closed: boolean }): void {
+    const { table, relay, rollbacks, states, node, leaderRequests } = this.#peers;
+    if (!table.linked.delete(peer)) return;
+    relay.linkDown(peer);
+    rollbacks.linkDown(peer);
+    states.peerDown(peer);
+    node.current.running?.snapshots.peerDown(peer);
+    node.current.running?.post({ type: 'peerDown', peer, closed });
+    leaderRequests.recheck();
   }
 }

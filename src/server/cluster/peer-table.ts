@@ -1,20 +1,13 @@
 /** Which other nodes are connected, and where they accept clients. */
-import type { Clock, Millis } from '../../base/clock.ts';
+import type { Millis } from '../../base/clock.ts';
 import type { MemberId } from '../../raft/contract/types.ts';
 import type { NamedAddress } from '../../wire/messages/peer-protocol.ts';
-import type { NodeDirectory } from '../host/node-host.ts';
+import type { PeersDeps } from './peers-deps.ts';
 
 interface PeerConnection {
   /** The member id, which identifies the node's data directory. */
   readonly peer: MemberId;
   readonly client: string;
-}
-
-interface PeerTableParts {
-  readonly clock: Pick<Clock, 'now'>;
-  readonly directory: Pick<NodeDirectory, 'identity' | 'saveLastClients'>;
-  readonly isMember: (name: string) => boolean;
-  readonly failed: (error: unknown) => void;
 }
 
 export class PeerTable {
@@ -27,26 +20,26 @@ export class PeerTable {
   /** A member without an entry counts as disconnected since `#startedAt`. */
   readonly #disconnectedAt = new Map<MemberId, Millis>();
   readonly #startedAt: Millis;
-  readonly #parts: PeerTableParts;
+  readonly #node: PeersDeps;
+  readonly #isMember: (name: string) => boolean;
 
-  constructor(parts: PeerTableParts) {
-    this.#parts = parts;
-    this.#startedAt = parts.clock.now();
-    this.lastClients = new Map(parts.directory.identity.lastClients.map(({ id, address }) => [id, address]));
+  constructor(node: PeersDeps, isMember: (name: string) => boolean) {
+    this.#node = node;
+    this.#isMember = isMember;
+    this.#startedAt = node.host.clock.now();
+    this.lastClients = new Map(node.directory.identity.lastClients.map(({ id, address }) => [id, address]));
   }
 
   add(name: string, { peer, client }: PeerConnection): void {
     this.#connected.set(name, { peer, client });
     this.rememberClients([{ id: name, address: client }]);
-    this.linked.set(peer, client);
   }
 
-  /** Returns whether the node was in `linked`. */
-  remove(name: string): boolean {
+  remove(name: string): MemberId {
     const { peer } = this.connectionTo(name);
     this.#connected.delete(name);
-    this.#disconnectedAt.set(peer, this.#parts.clock.now());
-    return this.linked.delete(peer);
+    this.#disconnectedAt.set(peer, this.#node.host.clock.now());
+    return peer;
   }
 
   connectionTo(name: string): PeerConnection {
@@ -63,13 +56,13 @@ export class PeerTable {
   }
 
   disconnectedMs(peer: MemberId): Millis {
-    return this.#parts.clock.now() - (this.#disconnectedAt.get(peer) ?? this.#startedAt);
+    return this.#node.host.clock.now() - (this.#disconnectedAt.get(peer) ?? this.#startedAt);
   }
 
   rememberClients(clients: readonly NamedAddress[]): void {
     if (clients.every(({ id, address }) => this.lastClients.get(id) === address)) return;
-    const { directory, isMember, failed } = this.#parts;
-    for (const id of this.lastClients.keys()) if (!isMember(id)) this.lastClients.delete(id);
+    const { directory, failed } = this.#node;
+    for (const id of this.lastClients.keys()) if (!this.#isMember(id)) this.lastClients.delete(id);
     for (const { id, address } of clients) this.lastClients.set(id, address);
     directory.saveLastClients([...this.lastClients].map(([id, address]) => ({ id, address }))).catch(failed);
   }

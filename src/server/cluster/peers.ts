@@ -2,13 +2,11 @@
  * Builds the parts that talk to other nodes, and sends their messages. peer-router.ts passes them what
  * arrives. They last until the node changes its data directory, and so outlast a runtime.
  */
-import type { Millis } from '../../base/clock.ts';
-import type { TimeOfDayBounds } from '../../kv/contract/request.ts';
 import type { DecisionLogger, EffectiveMembership } from '../../raft/contract/io.ts';
-import type { Membership } from '../../raft/contract/membership.ts';
 import type { MemberId } from '../../raft/contract/types.ts';
+import { describeMessageBody } from '../../raft/describe.ts';
 import type { IdentityRecord } from '../../storage/index.ts';
-import type { FrameSocket, PeerEndpoint, PeerLinksOptions } from '../../transport/index.ts';
+import type { FrameSocket, PeerEndpoint, PeerLinksHandlers } from '../../transport/index.ts';
 import { exchangePeerStatus, PeerLinks, type RejectedPeer } from '../../transport/index.ts';
 import type { JoinRequest, PeerMessage } from '../../wire/messages/peer-protocol.ts';
 import { formatEndpoint, parseEndpoint } from '../../wire/names/endpoints.ts';
@@ -29,18 +27,17 @@ import { LeaderRequests } from './members/leader-requests.ts';
 import { linkOptions, localPeerAddress } from './members/link-options.ts';
 import { isAddress } from './members/peer-address.ts';
 import { PeerPoller } from './members/peer-poller.ts';
-import { buildPeerStatus } from './members/self-descriptions.ts';
 import { NEW_CLUSTER_NOTICE } from './members/standalone.ts';
 import { SupportedFeatureLevels } from './members/supported-feature-levels.ts';
-import { type MessageOwners, PeerRouter } from './peer-router.ts';
+import { ownPeerStatus } from './own-peer-status.ts';
 import { PeerTable } from './peer-table.ts';
-import { tracePeerMessage } from './peer-trace.ts';
 import type { PeersDeps } from './peers-deps.ts';
 import { Relay } from './relay.ts';
 import { VoterClocks } from './voter-clocks.ts';
 
-export class Peers implements PeerEffects, MessageOwners {
+export class Peers implements PeerEffects {
   readonly table: PeerTable;
+  readonly linked: ReadonlyMap<MemberId, string>;
   readonly forks: ForkDetector;
   readonly rollbacks: RollbackDetector;
   readonly states: StateComparison;
@@ -54,28 +51,25 @@ export class Peers implements PeerEffects, MessageOwners {
   readonly search: MemberSearch;
   readonly joinResponder: JoinResponder;
   readonly peerPoller: PeerPoller;
-  readonly #node: PeersDeps;
+  readonly node: PeersDeps;
   /** The identity with which this object was made. */
   readonly #identity: IdentityRecord;
-  readonly #links: PeerLinks;
+  readonly links: PeerLinks;
   readonly #trace: DecisionLogger | undefined;
 
-  constructor(node: PeersDeps) {
+  constructor(node: PeersDeps, createRouter: (peers: Peers) => PeerLinksHandlers) {
     const { settings, directory, host, recentEvents, current, admin, rejoin, failed } = node;
     const { clock, levels = FEATURE_LEVELS } = host;
     const { identity } = directory;
     const self = memberId(settings.id, identity.incarnation);
-    const send = (peer: MemberId, message: PeerMessage): void => {
-      this.send(peer, message);
-      this.flush();
-    };
+    const send = this.sendNow;
     const newId = (): string => Buffer.from(host.randomBytes(16)).toString('hex');
-    this.#node = node;
+    this.node = node;
     this.#identity = identity;
     this.#trace = createDecisionLogger('trace', recentEvents.log);
     this.metrics = new PeerMetrics(recentEvents.incidents);
     this.levels = new SupportedFeatureLevels(clock, levels.max, { isNewCluster: identity.genesis === null });
-    const table = new PeerTable({ clock, directory, isMember: (name) => members.hasName(name), failed });
+    const table = new PeerTable(node, (name) => members.hasName(name));
     const members: ClusterMembers = new ClusterMembers(settings, directory, {
       levels,
       disconnectedMs: (id) => table.disconnectedMs(id),
@@ -86,6 +80,7 @@ export class Peers implements PeerEffects, MessageOwners {
     });
     const { linked } = table;
     this.table = table;
+    this.linked = linked;
     this.members = members;
     // After a restart during a partition, the consoles of the other side must still be able to read the
     // status.
@@ -101,8 +96,11 @@ export class Peers implements PeerEffects, MessageOwners {
     this.relay = new Relay({ ...messaging, linked });
     this.clocks = new VoterClocks({ self, clock, wallNow: host.wallNow ?? (() => 0), send });
     const options = { ...linkOptions(settings, identity, host), ...members.known };
-    const links = this.#createLinks(options);
-    this.#links = links;
+    // A retired node keeps no link. So the others miss it, and it only exchanges join requests with them.
+    const retired = identity.retired === null ? {} : { peers: [], members: new Map() };
+    const timeoutMultiplier = (): number => current.serving?.raft.timeoutMultiplier(clock.now()) ?? 1;
+    const links = new PeerLinks({ ...options, ...retired, timeoutMultiplier }, createRouter(this));
+    this.links = links;
     const forks = new ForkDetector({
       self: settings.id,
       forked: identity.forked,
@@ -166,19 +164,12 @@ export class Peers implements PeerEffects, MessageOwners {
       clock,
       directory,
       current,
-      onGreeted: (member) => {
-        this.search.onExistingClusterFound(member);
-        this.search.requests.requestNow();
-      },
+      search: this.search,
     });
     this.peerPoller = new PeerPoller({
       clock,
       identity,
-      own: () => {
-        const view = current.serving?.loop.view;
-        const { outline } = forks;
-        return buildPeerStatus({ settings, directory, members, linked: [...linked.keys()], outline, view });
-      },
+      own: () => ownPeerStatus(node, members, [...linked.keys()], forks.outline),
       exchange: (...exchange) => exchangePeerStatus(options, ...exchange),
       others: () => members.others,
       formerPeers: () => this.#formerPeers(),
@@ -187,48 +178,19 @@ export class Peers implements PeerEffects, MessageOwners {
     });
   }
 
-  #createLinks(options: PeerLinksOptions): PeerLinks {
-    const { host, current } = this.#node;
-    const router = new PeerRouter(this, this.#node);
-    // A retired node keeps no link. So the others miss it, and it only exchanges join requests with them.
-    const retired = this.#identity.retired === null ? {} : { peers: [], members: new Map() };
-    const timeoutMultiplier = (): number => current.serving?.raft.timeoutMultiplier(host.clock.now()) ?? 1;
-    return new PeerLinks(
-      { ...options, ...retired, timeoutMultiplier },
-      {
-        onUp: (peer, hello) => router.onLinkUp(peer, hello),
-        onDown: (peer, reason) => router.onLinkDown(peer, reason),
-        onMessages: (peer, messages) => router.onMessages(peer, messages),
-        onJoinRequest: (request, sender) => this.joinResponder.respond(request, sender),
-        onPeerStatus: (peerStatus) => this.peerPoller.respond(peerStatus),
-        onWarning: (warning) => this.search.onLinkWarning(warning),
-      },
-    );
-  }
-
-  /** The connected nodes with their client addresses, except for those that have another history. */
-  get linked(): ReadonlyMap<MemberId, string> {
-    return this.table.linked;
-  }
-
-  /** One sentence for each setting that differs between this node and a connected peer. */
-  get settingMismatches(): readonly string[] {
-    return this.#links.settingMismatches;
-  }
-
   get rejectedPeers(): readonly RejectedPeer[] {
-    return [...this.search.requests.rejectedCertificates, ...this.#links.rejectedPeers];
+    return [...this.search.requests.rejectedCertificates, ...this.links.rejectedPeers];
   }
 
   get traffic(): readonly PeerTraffic[] {
-    return this.metrics.trafficOf(this.#links.stats().peers);
+    return this.metrics.trafficOf(this.links.stats().peers);
   }
 
   start(): void {
-    const { settings, recentEvents } = this.#node;
+    const { settings, recentEvents } = this.node;
     const { nodeId, genesis, replaces } = this.#identity;
     const { bootstrapping } = this;
-    this.#links.start();
+    this.links.start();
     bootstrapping.start(genesis);
     // A data directory that replaces a lost one must rejoin its cluster; it must not bootstrap a new one.
     if (replaces !== null) bootstrapping.recordExistingCluster(nodeId);
@@ -255,9 +217,9 @@ export class Peers implements PeerEffects, MessageOwners {
    */
   accept(socket: FrameSocket, certified?: AuthenticatedPeer): void {
     if (certified === undefined || certified.isMarkedAsNode || this.members.hasHeardOf(certified.name)) {
-      this.#links.accept(socket, certified?.name);
+      this.links.accept(socket, certified?.name);
     } else {
-      this.#links.acceptUnverified(socket, certified.name);
+      this.links.acceptUnverified(socket, certified.name);
     }
   }
 
@@ -266,33 +228,39 @@ export class Peers implements PeerEffects, MessageOwners {
    * but another data directory is a different member, and does not get the message.
    */
   send(peer: MemberId, message: PeerMessage): void {
-    if (this.#trace !== undefined) tracePeerMessage(this.#trace, 'sent', peer, message);
+    this.trace('sent', peer, message);
     this.forks.sendOutlineIfChanged(peer);
     const name = nodeNameOf(peer);
-    if (!this.linked.has(peer) || !this.#links.send(name, message)) this.metrics.recordUnsent(name);
+    if (!this.linked.has(peer) || !this.links.send(name, message)) this.metrics.recordUnsent(name);
   }
 
   flush(): void {
-    this.#links.flush();
+    this.links.flush();
   }
 
-  featureLevel(): number {
-    return this.members.level;
-  }
+  /** Sends a message outside of a turn of the loop, which would flush it. */
+  readonly sendNow = (peer: MemberId, message: PeerMessage): void => {
+    this.send(peer, message);
+    this.flush();
+  };
 
-  timeOfDay(now: Millis, membership: Membership): TimeOfDayBounds | null {
-    return this.clocks.boundsAt(now, membership);
+  /** Logs a message for `--log-level trace`. Keys and values are left out. */
+  trace(direction: 'sent' | 'received', peer: MemberId, message: PeerMessage): void {
+    if (this.#trace === undefined) return;
+    const raft = message.type === 'raft' ? message.message : null;
+    const text = raft === null ? message.type : describeMessageBody(raft);
+    this.#trace({ about: 'message', peer, ...(raft && { term: raft.term }) }, `${direction}: ${text}`);
   }
 
   /** See `ClusterMembers.updateLevelAndZones`. It also runs periodically. */
   updateLevelAndZones(): void {
-    this.members.updateLevelAndZones(this.#node.current.serving, this.levels);
+    this.members.updateLevelAndZones(this.node.current.serving, this.levels);
   }
 
   membersChanged(change: EffectiveMembership): void {
-    const { log } = this.#node.recentEvents;
+    const { log } = this.node.recentEvents;
     const { index: before, level: levelBefore } = this.members;
-    this.members.onMembershipChanged(change, this.#links);
+    this.members.onMembershipChanged(change, this.links);
     this.leaderRequests.recheck();
     if (this.members.level > levelBefore && this.#identity.genesis !== null) {
       const message = `the feature level is now ${releaseForFeatureLevel(this.members.level)}; earlier versions can no longer run in this cluster`;
@@ -310,7 +278,7 @@ export class Peers implements PeerEffects, MessageOwners {
     this.relay.close();
     this.peerPoller.stop();
     this.search.requests.stop();
-    await this.#links.close();
+    await this.links.close();
     await this.rollbacks.close();
   }
 
@@ -320,7 +288,7 @@ export class Peers implements PeerEffects, MessageOwners {
   };
 
   readonly #logAlarm = ({ peer, index, message }: Fork): void =>
-    this.#node.recentEvents.log.error({ code: 'HISTORY_FORKED', peer, index }, message);
+    this.node.recentEvents.log.error({ code: 'HISTORY_FORKED', peer, index }, message);
 
   /**
    * Returns the addresses of all former and present nodes, except for those of this node and the connected
@@ -331,7 +299,7 @@ export class Peers implements PeerEffects, MessageOwners {
       isAddress(address) ? { id, address: parseEndpoint(address) } : [],
     );
     const isOurs = (address: string): boolean =>
-      address === localPeerAddress(this.#node.settings) ||
+      address === localPeerAddress(this.node.settings) ||
       [...this.linked.keys()].some((id) => this.members.isAddressOf(id, address));
     return [...former, ...this.members.others].filter(({ address }) => !isOurs(formatEndpoint(address)));
   }

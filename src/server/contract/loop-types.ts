@@ -124,10 +124,10 @@ export interface PeerEffects {
    * Reports a change of membership. The node updates its peer connections, and stores a committed membership.
    */
   membersChanged(change: EffectiveMembership): void;
-  /** Returns the feature level of the newest committed membership that this node knows. */
-  featureLevel(): number;
+  /** `level` is the feature level of the newest committed membership that this node knows. */
+  readonly members: { readonly level: number };
   /** Returns the time of day at the monotonic time `now`, by the voters of `membership`; null if it is unknown. */
-  timeOfDay(now: Millis, membership: Membership): TimeOfDayBounds | null;
+  readonly clocks: { boundsAt(now: Millis, membership: Membership): TimeOfDayBounds | null };
 }
 
 /** How a runtime acts on its clients. */

@@ -13,7 +13,7 @@ import type { NoLeaderTimeout } from './clients/no-leader-timeout.ts';
 
 interface ReportingLoop {
   readonly access: AccessState | null;
-  readonly applied: LogPosition;
+  readonly applier: { readonly applied: LogPosition };
   readonly view: LeaderView;
   readonly leaderless: NoLeaderTimeout;
 }
@@ -48,10 +48,11 @@ export class ChangeReporter {
 
   /** A new term counts as a change, because it can make older rules replace the stored ones (stored-access.ts). */
   #reportAccess(): void {
-    const { access: state, applied } = this.#loop;
+    const state = this.#loop.access;
+    const { term } = this.#loop.applier.applied;
     this.#marked.access = false;
-    if (state === null || (state === this.#access?.state && applied.term === this.#access.term)) return;
-    this.#access = { state, term: applied.term };
+    if (state === null || (state === this.#access?.state && term === this.#access.term)) return;
+    this.#access = { state, term };
     this.#deps.report({ type: 'access' });
   }
 

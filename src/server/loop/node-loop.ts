@@ -23,13 +23,14 @@ import type {
   RaftOutput,
   RaftResult,
 } from '../../raft/contract/io.ts';
-import type { LogIndex, LogPosition, MemberId } from '../../raft/contract/types.ts';
+import type { LogIndex, MemberId } from '../../raft/contract/types.ts';
 import { membersOf } from '../../raft/members/quorum.ts';
 import type { Raft } from '../../raft/raft.ts';
 import { mayHaveReplicas } from '../../wire/names/registrations.ts';
+import { checkWriteRequest } from '../access/authorization/request-checks.ts';
 import { PeerStability } from '../cluster/placement/peer-stability.ts';
 import { LeaderView } from '../contract/leader-view.ts';
-import type { LoopDeps, LoopEvent, NodeLoopOptions } from '../contract/loop-types.ts';
+import type { LoopDeps, LoopEvent, LoopMessage, NodeLoopOptions } from '../contract/loop-types.ts';
 import type { LoopObserver } from '../host/node-host.ts';
 import { PressureTracker } from '../maintenance/space/pressure-tracker.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
@@ -39,7 +40,6 @@ import { ClientConnections } from './clients/connections.ts';
 import { MemberDirectory } from './clients/member-directory.ts';
 import { NoLeaderTimeout } from './clients/no-leader-timeout.ts';
 import { createReadResponses } from './clients/read-responses.ts';
-import { describeMembers } from './debug-log.ts';
 import { GracefulShutdown } from './graceful-shutdown.ts';
 import { AccessReconciler } from './leader/access-reconciler.ts';
 import { AutoCompactor } from './leader/auto-compactor.ts';
@@ -50,7 +50,6 @@ import { OutageTracker } from './leader/outage-tracker.ts';
 import { PlacementReconciler } from './leader/placement-reconciler.ts';
 import { RealTimeRecorder } from './leader/real-time-recorder.ts';
 import { TransferRequests } from './leader/transfer-requests.ts';
-import { type PeerMessageHandlers, receivePeerMessages } from './peer-messages.ts';
 import { ReadPath } from './reads/read-path.ts';
 import { Applier } from './writes/applier.ts';
 import type { WriteResponses } from './writes/write-batches.ts';
@@ -72,13 +71,13 @@ interface NodeLoopParts {
 
 export class NodeLoop {
   readonly timers = new TimerQueue();
+  readonly view: LeaderView;
   readonly space: PressureTracker;
   readonly #raft: Raft;
   readonly #raftTimer: Timer;
   readonly #machine: StateMachine;
   readonly #deps: LoopDeps;
   readonly #meters: NodeMetrics;
-  readonly #view: LeaderView;
   readonly #clock: ClusterClock;
   readonly #realTime: RealTimeRecorder;
   readonly #writes: WritePath;
@@ -100,8 +99,7 @@ export class NodeLoop {
   readonly #grace: FleetGrace;
   readonly #outages: OutageTracker;
   readonly #tap: LoopObserver | undefined;
-  readonly #applier: Applier;
-  readonly #peerHandlers: PeerMessageHandlers;
+  readonly applier: Applier;
   #changes: ChangeReporter;
   /** Null until the node is told to stop. */
   #shutdown: GracefulShutdown | null = null;
@@ -121,11 +119,11 @@ export class NodeLoop {
     deps.scheduler.dropLoopTasks();
     this.#meters = options.meters;
     this.#tap = options.tap;
-    this.#view = new LeaderView(options.identity.self, now);
+    this.view = new LeaderView(options.identity.self, now);
     this.#clock = new ClusterClock(options.clusterTimeMs, raft.status().last.index);
     this.#realTime = new RealTimeRecorder({
-      featureLevel: () => deps.peers.featureLevel(),
-      timeOfDay: (at) => deps.peers.timeOfDay(at, raft.membership),
+      featureLevel: () => deps.peers.members.level,
+      timeOfDay: (at) => deps.peers.clocks.boundsAt(at, raft.membership),
       preservesTtls: options.preserveTtls === true,
     });
     this.#grace = new FleetGrace(() => this.#countClients(), now);
@@ -147,7 +145,7 @@ export class NodeLoop {
     this.space = new PressureTracker({
       raft,
       machine,
-      view: this.#view,
+      view: this.view,
       limits: options.limits,
       deps,
       timers,
@@ -155,7 +153,7 @@ export class NodeLoop {
     });
     this.#writes = new WritePath({
       raft,
-      view: this.#view,
+      view: this.view,
       clock: this.#clock,
       realTime: this.#realTime,
       deps,
@@ -164,35 +162,31 @@ export class NodeLoop {
       options: {
         machine,
         checkSpace: (request) => this.space.checkWrite(request),
+        checkForwarded: (request) => {
+          const access = this.#newestAccess();
+          const rules = access && { access, sender: request };
+          return checkWriteRequest(request, options.limits, deps.peers.members.level, rules);
+        },
         maxEntryBytes: options.maxEntryBytes,
         maxProposedBytes: options.maxProposedBytes,
         heartbeatMs: options.heartbeatMs,
         weights: options.limits.principalWeights,
       },
     });
-    this.#applier = new Applier({ machine, writes: this.#writes.appended, deps, options });
+    this.applier = new Applier({ machine, writes: this.#writes.appended, deps, options });
     // Timers that are due together run in the order of their creation. Create the read path before the client
     // connections, so that a bounded read fails at its deadline with TOO_STALE instead of TIMEOUT.
     this.#reads = new ReadPath({
       raft,
-      view: this.#view,
+      view: this.view,
       deps,
       machine,
       responses: createReadResponses(() => this.clients.requests, machine, raft, options),
       timers,
       options,
     });
-    this.#peerHandlers = {
-      raft,
-      deps,
-      limits: options.limits,
-      writes: this.#writes,
-      reads: this.#reads,
-      space: this.space,
-      newestAccess: this.#newestAccess,
-    };
     this.clients = new ClientConnections({
-      view: this.#view,
+      view: this.view,
       machine,
       deps,
       writes: this.#writes,
@@ -204,12 +198,12 @@ export class NodeLoop {
       timers,
       options: {
         ...options,
-        members: new MemberDirectory(this.#view, options.identity, raft),
+        members: new MemberDirectory(this.view, options.identity, raft),
       },
     });
     this.leaderless = new NoLeaderTimeout(
       {
-        view: this.#view,
+        view: this.view,
         timers,
         writes: this.#writes,
         reads: this.#reads,
@@ -219,7 +213,7 @@ export class NodeLoop {
       now,
     );
     this.#stability = new PeerStability(raft.membership, now);
-    const peers = { raft, view: this.#view, space: this.space, stability: this.#stability };
+    const peers = { raft, view: this.view, space: this.space, stability: this.#stability };
     this.#transfers = new TransferRequests({ ...peers, maxSilentMs: options.maxElectionTimeoutMs });
     this.#placement = new PlacementReconciler({
       ...peers,
@@ -230,7 +224,7 @@ export class NodeLoop {
     this.#compactor = new AutoCompactor(
       {
         machine,
-        view: this.#view,
+        view: this.view,
         policy: {
           ...options.history,
           isFull: () => this.space.rejection !== null,
@@ -245,7 +239,7 @@ export class NodeLoop {
     );
     this.#expirer = new Expirer({
       machine,
-      view: this.#view,
+      view: this.view,
       clock: this.#clock,
       realTime: this.#realTime,
       timers,
@@ -277,7 +271,7 @@ export class NodeLoop {
     const { appliedIndex, access } = this.#machine;
     this.#hasState =
       !this.isReplaying &&
-      membersOf(this.#raft.membershipAt(appliedIndex).membership).includes(this.#view.self);
+      membersOf(this.#raft.membershipAt(appliedIndex).membership).includes(this.view.self);
     return this.#hasState ? access : null;
   }
 
@@ -292,30 +286,10 @@ export class NodeLoop {
    * every committed entry. Otherwise returns null.
    */
   readonly #newestAccess = (): AccessState | null => {
-    const { index, term } = this.#applier.applied;
-    const isCurrent = this.#view.isLeader && term === this.#view.term && index >= this.#raft.commitIndex;
-    return isCurrent && !this.#applier.isBehind ? this.#machine.access : null;
+    const { index, term } = this.applier.applied;
+    const isCurrent = this.view.isLeader && term === this.view.term && index >= this.#raft.commitIndex;
+    return isCurrent && !this.applier.isBehind ? this.#machine.access : null;
   };
-
-  /** What this node knows of the leader and the term, for its status. */
-  get view(): LeaderView {
-    return this.#view;
-  }
-
-  /** The position of the entry that the state machine is applying, or has applied last. */
-  get applied(): LogPosition {
-    return this.#applier.applied;
-  }
-
-  /** The total size in bytes of the entries that this loop has applied. */
-  get appliedBytes(): number {
-    return this.#applier.bytes;
-  }
-
-  /** The estimated time that a restart would need to replay the entries that this loop has applied. */
-  get replayMs(): Millis {
-    return this.#applier.replayMs;
-  }
 
   /**
    * Returns an upper bound for the age of the state; null in a cluster without replicas, or if the age is not
@@ -367,21 +341,22 @@ export class NodeLoop {
       case 'responseMemoryFreed':
         return this.#deps.scheduler.memoryFreed();
       case 'peerUp':
-        this.#view.linkUp(event.peer);
+        this.view.linkUp(event.peer);
         this.#stability.linkUp(event.peer, now);
         if (this.clients.members.setAddress(event.peer, event.client)) this.clients.publishTopology();
         this.#raft.step({ type: 'link', peer: event.peer, up: true }, now);
         return this.#writes.routeWaiting();
       case 'peerDown':
         this.#grace.onPeerLost(this.#raft.clusterTimeMs, now);
-        this.#view.linkDown(event.peer);
+        this.view.linkDown(event.peer);
         this.#stability.linkDown(event.peer);
         this.#writes.peerDown(event.peer);
         this.#reads.peerDown(event.peer);
         if (event.closed) this.#raft.step({ type: 'link', peer: event.peer, up: false }, now);
         return;
       case 'peerMessages':
-        return receivePeerMessages(event.peer, event.messages, this.#peerHandlers, now);
+        for (const message of event.messages) this.#onPeerMessage(event.peer, message, now);
+        return;
       case 'persisted':
         this.#raft.step(event, now);
         if (this.#raft.isDiskDegraded !== this.clients.members.isDiskDegraded) this.#diskHealthChanged();
@@ -396,7 +371,7 @@ export class NodeLoop {
         this.#shutdown ??= new GracefulShutdown(
           {
             transfers: this.#transfers,
-            view: this.#view,
+            view: this.view,
             clients: this.clients,
             deps: this.#deps,
             timers: this.timers,
@@ -408,6 +383,30 @@ export class NodeLoop {
         return this.#transfers.begin(event, now);
       case 'transferToAny':
         return this.#transfers.transferToAny(now);
+    }
+  }
+
+  #onPeerMessage(peer: MemberId, message: LoopMessage, now: Millis): void {
+    switch (message.type) {
+      case 'raft':
+        // Ignore a Raft message whose sender is not the peer that this connection belongs to.
+        if (message.message.from !== peer) return;
+        return this.#raft.step({ type: 'message', message: message.message }, now);
+      case 'arriving':
+        return this.#raft.step({ type: 'arriving', peer }, now);
+      case 'forward':
+        // Count this as a sign of life from the peer: its responses to our appends may be queued behind
+        // megabytes of forwarded writes.
+        this.#raft.step({ type: 'arriving', peer }, now);
+        return this.#writes.acceptForwarded(peer, message);
+      case 'forwarded':
+        return this.#writes.onForwardResponse(peer, message.batch, message.results, now);
+      case 'readIndex':
+        return this.#reads.onReadIndexRequest(peer, message.batch, now);
+      case 'readIndexResponse':
+        return this.#reads.onReadIndexResponse(peer, message.batch, message.index, now);
+      case 'space':
+        return this.space.onPeerReport(peer, message.of, message.isLow);
     }
   }
 
@@ -430,15 +429,15 @@ export class NodeLoop {
     this.#pausedMs = 0;
     // Update cluster time first, because the heartbeats, entries and expiry checks of this turn use it.
     this.#outages.excludeStall(now);
-    if (this.#view.isLeader) this.#raft.advanceClusterTime(this.#clock.stamp(now));
+    if (this.view.isLeader) this.#raft.advanceClusterTime(this.#clock.stamp(now));
     this.clients.beginTurn(now);
     scheduler.beginTurn(now, pausedMs);
     // Continue with the committed entries that earlier turns had no time for. `#drainRaft` applies the new
     // ones.
-    if (this.#applier.isBehind) {
+    if (this.applier.isBehind) {
       this.#apply([], now, () => this.#serveReadsAndWatches(now, { hasApplied: true }));
     }
-    if (this.#view.isLeader && this.applied.term === this.#view.term && !this.#machine.isUnfinished) {
+    if (this.view.isLeader && this.applier.applied.term === this.view.term && !this.#machine.isUnfinished) {
       this.#grace.completeTakeover(this.#clock.stamp(now));
     }
     this.timers.runDue(now, pausedMs);
@@ -447,12 +446,12 @@ export class NodeLoop {
     if ((this.#hasApplied || hasTasks) && !this.#machine.isUnfinished) {
       this.#serveReadsAndWatches(now, { hasApplied: this.#hasApplied });
       this.#hasApplied = false;
-      longReads.runWithinBudget(now, this.#applier);
+      longReads.runWithinBudget(now, this.applier);
     }
     this.#changes.report(now);
     this.#shutdown?.finishIfDrained(now);
     this.#tap?.turned();
-    const isBusy = this.#applier.isBehind || scheduler.hasWork || longReads.blocksApply;
+    const isBusy = this.applier.isBehind || scheduler.hasWork || longReads.blocksApply;
     return isBusy ? now : Math.max(now, Math.min(this.timers.nextAt, scheduler.nextAt));
   }
 
@@ -476,7 +475,7 @@ export class NodeLoop {
       this.#reads.flush(now);
       if (!this.#raft.needsDrain(now)) return;
       // Leave the remaining output to the next turn, so that the sockets are read in between.
-      if (round === MAX_ROUNDS || (round > 0 && this.#applier.isBehind)) {
+      if (round === MAX_ROUNDS || (round > 0 && this.applier.isBehind)) {
         return this.#raftTimer.runBy(IMMEDIATELY);
       }
       const output = this.#raft.drain(now);
@@ -507,7 +506,6 @@ export class NodeLoop {
   }
 
   #membersChanged(members: EffectiveMembership, now: Millis): void {
-    this.#deps.explain?.({ about: 'members' }, describeMembers(members));
     this.#deps.peers.membersChanged(members);
     this.#changes.mark('readiness');
     this.#stability.onMembersChanged(members.membership, now);
@@ -526,16 +524,16 @@ export class NodeLoop {
 
   /** All that the loop does on a change of leader. `RunningNode.#onLoopChange` has the rest of the node. */
   #leadershipChanged(leadership: LeadershipStatus, now: Millis): void {
-    const led = this.#view.isLeader;
-    const { term, leader } = this.#view;
-    if (leadership.leader !== null && leadership.leader !== this.#view.leader) {
+    const led = this.view.isLeader;
+    const { term, leader } = this.view;
+    if (leadership.leader !== null && leadership.leader !== this.view.leader) {
       this.#meters.recordLeaderChange();
     }
-    if (leadership.role === 'leader') this.#meters.recordClusterTimePause(this.#view.leaderlessMs(now));
-    this.#view.update(leadership, now);
+    if (leadership.role === 'leader') this.#meters.recordClusterTimePause(this.view.leaderlessMs(now));
+    this.view.update(leadership, now);
     this.#transfers.leadershipChanged(now);
-    if (led && (!this.#view.isLeader || leadership.term !== term)) this.#clock.leadershipEnded();
-    if (this.#view.isLeader && (!led || leadership.term !== term)) {
+    if (led && (!this.view.isLeader || leadership.term !== term)) this.#clock.leadershipEnded();
+    if (this.view.isLeader && (!led || leadership.term !== term)) {
       this.#clock.leadershipBegan(now, this.#raft.clusterTimeMs);
       this.#realTime.leadershipBegan();
       this.#grace.onElected(now);
@@ -548,7 +546,7 @@ export class NodeLoop {
     this.#reads.requeuePendingReads();
     this.#writes.onLeadershipChanged();
     // Tell clients of a new leader or the loss of the old one, but not of each further round of an election.
-    if (this.#view.leader !== null) this.clients.publishTopology();
+    if (this.view.leader !== null) this.clients.publishTopology();
     else if (leader !== null) this.clients.publishLeaderLoss(now);
     this.#changes.mark('leadership');
   }
@@ -577,7 +575,7 @@ export class NodeLoop {
     const { watches } = this.clients;
     if (hasApplied) this.clients.onApplied();
     if (this.#deps.scheduler.runStateTasks()) watches.resetSendBudget();
-    if (hasApplied) this.#compactor.onApplied(now, this.#applier.bytes);
+    if (hasApplied) this.#compactor.onApplied(now, this.applier.bytes);
   }
 
   /**
@@ -586,8 +584,8 @@ export class NodeLoop {
    */
   #apply(entries: readonly Entry[], now: Millis, resumed?: () => void): void {
     const before = this.#meters.stages.enter('apply');
-    if (this.#reads.long.blocksApply) this.#applier.enqueue(entries);
-    else this.#applier.apply(entries, resumed);
+    if (this.#reads.long.blocksApply) this.applier.enqueue(entries);
+    else this.applier.apply(entries, resumed);
     this.#meters.stages.enter(before);
     this.#hasApplied = true;
     this.#changes.mark('access');
@@ -596,10 +594,10 @@ export class NodeLoop {
     this.#raft.step({ type: 'applied', through: appliedIndex }, now);
     this.#reads.applied(now);
     this.#expirer.onApplied(now, appliedIndex);
-    const { isLeader, term } = this.#view;
+    const { isLeader, term } = this.view;
     this.#accessReconciler.onApplied(
       this.#machine.access,
-      isLeader && this.#applier.applied.term === term ? term : null,
+      isLeader && this.applier.applied.term === term ? term : null,
     );
   }
 }

@@ -75,7 +75,6 @@ export function createClientProtocols(parts: ClientProtocolParts): ClientProtoco
     memory: clients.memory,
     isSecure: access.hasTls,
     limits: settings.limits,
-    status: () => admin.status(),
   });
   const bodies = new HttpBodies(clients.memory, clients.scheduler.io);
   const handlers: ClientProtocols['handlers'] = {

@@ -3,6 +3,7 @@ import { maxClientFrameBytes } from '../../wire/defaults.ts';
 import { maxUnsentBytes } from '../config/memory-limits.ts';
 import type { NodeLimits } from '../config/settings.ts';
 import type { LoopEvent } from '../contract/loop-types.ts';
+import { createDecisionLogger, type Logger } from '../host/logger.ts';
 import type { NodeHost } from '../host/node-host.ts';
 import { ClientMemory } from '../loop/clients/client-memory.ts';
 import { ClientPort } from '../loop/clients/client-port.ts';
@@ -18,7 +19,8 @@ export interface ClientServices {
 
 export function createClientServices(
   limits: NodeLimits,
-  { clock, runtimeTuning }: NodeHost,
+  { clock, runtimeTuning, tap }: NodeHost,
+  log: Logger,
   post: (event: LoopEvent) => void,
 ): ClientServices {
   const weights = limits.principalWeights;
@@ -38,6 +40,8 @@ export function createClientServices(
     recordArrival: (principal) => io.recordArrival(principal),
     clock,
     memory,
+    trace: createDecisionLogger('trace', log),
+    tap,
   });
   return { memory, scheduler, intake, port };
 }

@@ -1,18 +1,18 @@
 /** Builds the status of a node (`/v1/status`). */
 import { createHash } from 'node:crypto';
 
-import type { MemberStatus, NodeStatus, TablesStatus } from '../../admin/status.ts';
+import type { MemberStatus, NodeCondition, NodeStatus, TablesStatus } from '../../admin/status.ts';
 import type { Millis } from '../../base/clock.ts';
-import type { EventLogRecord } from '../../kv/event-log/event-log-table.ts';
 import type { ValueStorageStats } from '../../kv/rows/value-blocks.ts';
 import type { RaftStatus } from '../../raft/status.ts';
-import type { IdentityRecord, NodeRun } from '../../storage/index.ts';
+import type { NodeRun } from '../../storage/index.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
 import { releaseForFeatureLevel } from '../../wire/versions.ts';
+import type { Authenticator } from '../access/authentication/authenticator.ts';
 import type { NodeAccess } from '../access/authentication/node-access.ts';
 import type { RecentEvents } from '../activity/recent-events.ts';
-import type { BackupJobs } from '../admin/backup-jobs.ts';
+import type { BackupRecords } from '../admin/backup-records.ts';
 import { sharedSettings } from '../cluster/members/link-options.ts';
 import { configuredMembers, type MemberInfo } from '../cluster/members/member-list.ts';
 import type { Peers } from '../cluster/peers.ts';
@@ -21,7 +21,7 @@ import type { NodeSettings } from '../config/settings.ts';
 import { knownClusterTimeOf } from '../contract/active-runtime.ts';
 import { hasLogArchive, parseBackupSchedule } from '../event-log/backup-schedule.ts';
 import { storedIncidents } from '../event-log/stored-incidents.ts';
-import type { NodeHost } from '../host/node-host.ts';
+import type { NodeDirectory, NodeHost } from '../host/node-host.ts';
 import { PACKAGE_VERSION } from '../host/package-files.ts';
 import { NEVER_SCRUBBED } from '../maintenance/integrity/scrubber.ts';
 import type { HeapStatus } from '../maintenance/space/heap-monitor.ts';
@@ -30,11 +30,9 @@ import { replicationProgressOf } from '../status/readiness.ts';
 import type { NodeRuntime } from './node-runtime.ts';
 
 /** The objects from which the node's status is built. */
-export interface StatusSources {
+export interface StatusSources extends NodeCondition {
   readonly settings: NodeSettings;
-  readonly phase: NodeStatus['phase'];
-  readonly waitingFor: string;
-  readonly identity: IdentityRecord | null;
+  readonly directory: NodeDirectory | null;
   /** Null while the node does not serve. */
   readonly runtime: NodeRuntime | null;
   /** null until the data directory is open. */
@@ -42,25 +40,18 @@ export interface StatusSources {
   readonly recentEvents: Pick<RecentEvents, 'links' | 'leaders' | 'incidents'>;
   readonly restarts: NodeRun['restarts'];
   readonly startProblems: NodeStatus['startProblems'];
-  readonly expiringCredentials: NodeStatus['expiringCredentials'];
+  readonly authenticator: Pick<Authenticator, 'expiringCredentials' | 'failures'>;
   readonly connections: number;
-  readonly freeBytes: number | null;
-  readonly projectedFreeBytes: number | null;
-  readonly retainedDirectories: NodeStatus['retainedDirectories'];
+  readonly disk: Pick<NodeStatus, 'freeBytes' | 'projectedFreeBytes'>;
   readonly heap: HeapStatus | null;
   readonly access: Pick<NodeAccess, 'state' | 'needsLogin'>;
-  readonly caFingerprints: Readonly<Record<string, string>> | null;
-  readonly certificateValidMs: number | null;
-  readonly unauthenticated: NodeStatus['unauthenticated'];
-  /** The event log's record of the last backup, if there was one. */
-  readonly lastBackup: EventLogRecord | undefined;
-  readonly backupJobs: BackupJobs;
+  readonly backups: BackupRecords;
   readonly started: StartTime;
 }
 
 /** When the node started, by the monotonic clock (`at`) and by the wall clock (`wallAt`). */
 export interface StartTime {
-  readonly machine: Pick<NodeHost, 'clock' | 'wallNow' | 'nodejs' | 'brokenHooks' | 'residentBytes'>;
+  readonly machine: NodeHost;
   readonly at: Millis;
   readonly wallAt: Millis;
 }
@@ -74,7 +65,8 @@ const EMPTY_METERS = new NodeMetrics();
 const NO_VALUES: ValueStorageStats = { memoryBytes: 0, coldBytes: 0, memoryReads: 0, coldReads: 0 };
 
 export function describeNode(sources: StatusSources): NodeStatus {
-  const { settings, identity, started, runtime } = sources;
+  const { settings, directory, started, runtime } = sources;
+  const identity = directory?.identity;
   const { syncs, wakes } = runtime?.meters ?? EMPTY_METERS;
   const now = started.machine.clock.now();
   const wall = wallClock(started, now);
@@ -101,10 +93,10 @@ export function describeNode(sources: StatusSources): NodeStatus {
       undecided: sources.peers?.states.undecided ?? null,
       ...(runtime?.scrubber.status ?? NEVER_SCRUBBED),
     },
-    retainedDirectories: sources.retainedDirectories,
+    retainedDirectories: directory?.retainedDirectories ?? [],
     oldNodesWithLostWrites: sources.peers?.peerPoller.oldNodesWithLostWrites ?? [],
-    freeBytes: sources.freeBytes,
-    projectedFreeBytes: sources.projectedFreeBytes,
+    freeBytes: sources.disk.freeBytes,
+    projectedFreeBytes: sources.disk.projectedFreeBytes,
     reserveBytes: settings.diskReserveBytes,
     lowDiskMembers: runtime?.loop.space.membersLowOn('disk').map(nodeNameOf) ?? [],
     isDiskDegraded: runtime?.raft.isDiskDegraded ?? false,
@@ -125,9 +117,9 @@ export function describeNode(sources: StatusSources): NodeStatus {
     leaderChanges: sources.recentEvents.leaders.changes(now),
     ...recentPast(sources, now),
     ...(sources.startProblems === undefined ? {} : { startProblems: sources.startProblems }),
-    expiringCredentials: sources.expiringCredentials,
+    expiringCredentials: sources.authenticator.expiringCredentials,
     settings: { preserveTtls: 'false', ...sharedSettings(settings), ...trustSettings(sources) },
-    settingMismatches: sources.peers?.settingMismatches ?? [],
+    settingMismatches: sources.peers?.links.settingMismatches ?? [],
     rejectedPeers: sources.peers?.rejectedPeers ?? [],
     duplicateIds: [
       ...new Set([...sources.recentEvents.links.duplicateIds(now), ...copies.map(({ id }) => id)]),
@@ -136,8 +128,8 @@ export function describeNode(sources: StatusSources): NodeStatus {
     forks: sources.peers === null ? [] : [...sources.peers.forks.list, ...sources.peers.peerPoller.alarms],
     insecure: settings.insecure,
     access: accessStatus(sources.access),
-    certificateValidMs: sources.certificateValidMs,
-    unauthenticated: sources.unauthenticated,
+    certificateValidMs: started.machine.certificateValidMs?.() ?? null,
+    unauthenticated: Object.fromEntries(sources.authenticator.failures.counts),
     uptimeMs: now - started.at,
     ...backupStatus(sources, now - started.at, wall?.nowMs),
     wallClock: wall,
@@ -145,7 +137,7 @@ export function describeNode(sources: StatusSources): NodeStatus {
 }
 
 function backupStatus(
-  { lastBackup, backupJobs }: StatusSources,
+  { backups: { last: lastBackup, jobs } }: StatusSources,
   uptimeMs: Millis,
   timeOfDayMs: number | undefined,
 ): Pick<NodeStatus, 'backupMsAgo' | 'backupIntervalMs' | 'backupFailure' | 'archiveMsAgo'> {
@@ -154,7 +146,7 @@ function backupStatus(
   return {
     backupMsAgo,
     backupIntervalMs: parseBackupSchedule(lastBackup).everyMs,
-    ...backupJobs.status(uptimeMs, hasLogArchive(lastBackup) ? backupMsAgo : null),
+    ...jobs.status(uptimeMs, hasLogArchive(lastBackup) ? backupMsAgo : null),
   };
 }
 
@@ -173,8 +165,8 @@ function recentPast(
   };
 }
 
-function featureLevelOf({ identity, peers }: StatusSources): string | null {
-  const isMember = (identity?.genesis ?? null) !== null;
+function featureLevelOf({ directory, peers }: StatusSources): string | null {
+  const isMember = (directory?.identity.genesis ?? null) !== null;
   return isMember && peers !== null ? releaseForFeatureLevel(peers.members.level) : null;
 }
 
@@ -299,7 +291,8 @@ function memberStatus(
 }
 
 /** Returns the part of access that is local to a node with TLS, so that `quorate doctor` can compare it. */
-function trustSettings({ settings, caFingerprints }: StatusSources): Readonly<Record<string, string>> {
-  if (caFingerprints === null) return {};
+function trustSettings({ settings, started }: StatusSources): Readonly<Record<string, string>> {
+  const caFingerprints = started.machine.caFingerprints?.();
+  if (caFingerprints === undefined) return {};
   return { ...caFingerprints, requireClientCertificate: String(settings.requireClientCertificate) };
 }

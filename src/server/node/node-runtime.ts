@@ -8,7 +8,6 @@ import { invariant } from '../../base/assert.ts';
 import type { Millis } from '../../base/clock.ts';
 import { formatDuration, formatList } from '../../base/format.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
-import type { DecisionLogger } from '../../raft/contract/io.ts';
 import type { LogIndex, MemberId } from '../../raft/contract/types.ts';
 import { Raft } from '../../raft/raft.ts';
 import { QuorateError, wrapError } from '../../wire/errors.ts';
@@ -19,7 +18,6 @@ import type { ActiveRuntime, CurrentRuntime } from '../contract/active-runtime.t
 import type { LoopDeps, LoopEvent } from '../contract/loop-types.ts';
 import { hasLogArchive } from '../event-log/backup-schedule.ts';
 import { createDecisionLogger } from '../host/logger.ts';
-import { traceRequests } from '../loop/debug-log.ts';
 import { EventDriver } from '../loop/event-driver.ts';
 import { NodeLoop } from '../loop/node-loop.ts';
 import { SCRUB_SCHEDULE, Scrubber } from '../maintenance/integrity/scrubber.ts';
@@ -55,7 +53,6 @@ export class NodeRuntime implements ActiveRuntime {
   readonly #storage: RaftStorage;
   readonly #driver: EventDriver;
   readonly #progress: CatchUpProgress;
-  readonly #trace: DecisionLogger | undefined;
   /** Null unless the state is known to be wrong. */
   #repair: StateRepair | null = null;
   #isStalled = false;
@@ -70,7 +67,6 @@ export class NodeRuntime implements ActiveRuntime {
     const failed = (error: unknown): void => this.#onDiskFailed(error);
     this.#stores = stores;
     this.#node = node;
-    this.#trace = createDecisionLogger('trace', node.log);
     this.meters = meters;
     this.load = new RecentLoad(host.busyMs);
     this.raft = Raft.restore(buildRaftOptions(stores, node), log.recovered, now, restored.last.index);
@@ -105,7 +101,7 @@ export class NodeRuntime implements ActiveRuntime {
         incidents.recordSecond('pause', at, { lastedMs: lateMs });
         this.load.sample(at);
       },
-      flush: () => this.#flush(node.peers, node.clients),
+      flush: () => this.#flush('all'),
       sample: (at) => this.#sample(at),
       fatal: (error) => node.report({ type: 'failed', error: toLoopError(error) }),
     });
@@ -117,13 +113,12 @@ export class NodeRuntime implements ActiveRuntime {
     for (const [peer, client] of linked) this.post({ type: 'peerUp', peer, client });
     const others = members.voters.filter((id) => id !== self);
     if (distrusted !== null) this.#beginRepair(distrusted, others);
-    this.#node.host.tap?.restored(this.loop.applied);
+    this.#node.host.tap?.restored(this.loop.applier.applied);
     this.#driver.start();
     this.scrubber.start();
   }
 
   readonly post = (event: LoopEvent): void => {
-    if (this.#trace !== undefined) traceRequests(this.#trace, event);
     if (event.type === 'persisted' && this.#isStalled) this.#endStall();
     this.#driver.post(event);
   };
@@ -217,15 +212,17 @@ export class NodeRuntime implements ActiveRuntime {
       report,
       persist: (write) => {
         // Messages are sent before the local disk write starts, so that followers write at the same time.
-        this.#flush(peers);
+        this.#flush('peers');
         this.#storage.persist(write);
       },
       fetch: (fetch) => this.#storage.fetch(fetch),
       needsSnapshot: (leader) => this.snapshots.requestSnapshot(leader),
       isFetchingSnapshot: () => this.snapshots.isCatchingUp,
       usableDiskBytes: () => (disk.freeBytes ?? Infinity) - settings.diskReserveBytes,
-      applied: () =>
-        this.snapshots.onEntryApplied({ bytes: this.loop.appliedBytes, replayMs: this.loop.replayMs }),
+      applied: () => {
+        const { bytes, replayMs } = this.loop.applier;
+        this.snapshots.onEntryApplied({ bytes, replayMs });
+      },
       outageSubtracted: ({ index }, outageMs) => {
         const isNew = index > this.#stores.log.recovered.commitHint;
         if (!isNew || outageMs < MIN_LOGGED_OUTAGE_MS || this.machine.expiringKeyCount === 0) return;
@@ -241,10 +238,14 @@ export class NodeRuntime implements ActiveRuntime {
     };
   }
 
-  #flush(peers: RuntimeDeps['peers'], clients?: RuntimeDeps['clients']): void {
+  #flush(to: 'peers' | 'all'): void {
+    const { peers, scheduler, clients } = this.#node;
     const before = this.meters.stages.enter('send');
     peers.flush();
-    clients?.flush();
+    if (to === 'all') {
+      scheduler.io.onFlushed();
+      clients.flush();
+    }
     this.meters.stages.enter(before);
   }
 

@@ -24,12 +24,14 @@ import { CORRUPT_RULES, NodeAccess } from '../access/authentication/node-access.
 import { StoredAccess } from '../access/authentication/stored-access.ts';
 import { encodeInitialRules } from '../access/authorization/first-rules.ts';
 import { RecentEvents } from '../activity/recent-events.ts';
-import { createLeaderTasks, reportToPeer } from '../admin/call-route.ts';
+import { createPeerTasks } from '../admin/call-route.ts';
 import { NodeAdmin } from '../admin/node-admin.ts';
 import { type InitOptions, InitRequests, type InitResult } from '../cluster/bootstrap/init-requests.ts';
 import { ConsoleOrigins } from '../cluster/console-origins.ts';
 import { openNodeDirectory } from '../cluster/node-directory.ts';
+import { PeerRouter } from '../cluster/peer-router.ts';
 import { Peers } from '../cluster/peers.ts';
+import type { PeersDeps } from '../cluster/peers-deps.ts';
 import { withBoundPorts } from '../config/bound-ports.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import type { LoopEvent } from '../contract/loop-types.ts';
@@ -46,7 +48,6 @@ import { describeRetirement, Survivor } from '../recovery/survivor.ts';
 import { AsyncWorkMeter } from '../scheduling/async-work-meter.ts';
 import { notReadyRejection, rejectionForPhase } from '../status/phases.ts';
 import { RestartReadinessChecker } from '../status/restart-readiness-checker.ts';
-import { createClientEffects } from './client-effects.ts';
 import { type ClientProtocols, createClientProtocols } from './client-protocols.ts';
 import { type ClientServices, createClientServices } from './client-services.ts';
 import { captureStartTime, describeNode, type StartTime } from './describe-node.ts';
@@ -117,7 +118,9 @@ export class RunningNode {
     this.#consoleOrigins = new ConsoleOrigins(settings.tls !== null);
     this.#log = this.#recentEvents.log;
     const current = this.#current;
-    this.#clients = createClientServices(settings.limits, host, (event) => current.serving?.post(event));
+    this.#clients = createClientServices(settings.limits, host, this.#log, (event) =>
+      current.serving?.post(event),
+    );
     const { io } = this.#clients.scheduler;
     this.survivor = new Survivor({
       settings: () => this.#settings,
@@ -339,7 +342,8 @@ export class RunningNode {
     if (state === null) return false;
     if (state !== this.#access.state) {
       if (this.#directory === null) return false;
-      const applied = { state, logId: logIdOf(this.#directory.identity), term: runtime.loop.applied.term };
+      const { term } = runtime.loop.applier.applied;
+      const applied = { state, logId: logIdOf(this.#directory.identity), term };
       if (this.#state.type === 'closing' || !this.#storedAccess.adopt(applied)) return false;
     }
     if (!state.rules.usesTls || this.#access.hasTls || this.#settings.insecure) return true;
@@ -417,21 +421,19 @@ export class RunningNode {
     if (replaces !== null && replaces.recoveredCluster === undefined) {
       this.#recentEvents.incidents.record('repair', this.#host.clock.now());
     }
-    const peers: Peers = new Peers({
+    const deps: PeersDeps = {
       settings: this.#settings,
       directory,
       host: this.#host,
       recentEvents: this.#recentEvents,
       consoleOrigins: this.#consoleOrigins,
       current: this.#current,
-      admin: {
-        ...createLeaderTasks(this.#admin),
-        report: (call, sender) => reportToPeer(this.#admin, call, sender),
-      },
+      admin: createPeerTasks(this.#admin),
       bootstrapped: (genesis) => this.#onBootstrapped(directory, genesis, peers),
       rejoin: (work) => this.#rejoinCluster(peers, work),
       failed: this.#fail,
-    });
+    };
+    const peers: Peers = new Peers(deps, (owners) => new PeerRouter(owners));
     this.#transition({ type: 'join', peers });
     peers.start();
   }
@@ -493,7 +495,7 @@ export class RunningNode {
       host: this.#host,
       log: this.#log,
       peers,
-      clients: createClientEffects(this.#clients, this.#log, this.#host.tap),
+      clients: this.#clients.port,
       incidents: this.#recentEvents.incidents,
       scheduler: this.#clients.scheduler,
       disk: this.#disk,
@@ -590,24 +592,18 @@ export class RunningNode {
     return describeNode({
       ...this.#condition,
       settings: this.#settings,
-      identity: this.#directory?.identity ?? null,
+      directory: this.#directory,
       runtime: this.runtime,
       peers: this.#peers,
       recentEvents: this.#recentEvents,
       restarts: this.#run?.restarts ?? [],
       startProblems: this.#nextStart?.problems,
-      expiringCredentials: this.#protocols.authenticator.expiringCredentials,
+      authenticator: this.#protocols.authenticator,
       connections: this.#clients.port.count,
-      freeBytes: this.#disk.freeBytes,
-      projectedFreeBytes: this.#disk.projectedFreeBytes,
-      retainedDirectories: this.#directory?.retainedDirectories ?? [],
+      disk: this.#disk,
       heap: this.#heap?.status ?? null,
       access: this.#access,
-      caFingerprints: this.#host.caFingerprints?.() ?? null,
-      certificateValidMs: this.#host.certificateValidMs?.() ?? null,
-      unauthenticated: Object.fromEntries(this.#protocols.authenticator.failures.counts),
-      lastBackup: this.#admin.backups.last,
-      backupJobs: this.#admin.backups.jobs,
+      backups: this.#admin.backups,
       started: this.#started,
     });
   }

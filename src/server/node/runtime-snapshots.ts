@@ -1,4 +1,5 @@
 /** Connects the snapshots of a runtime to its loop, its log and its peers. */
+import type { LogPosition } from '../../raft/contract/types.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { ActiveRuntime } from '../contract/active-runtime.ts';
 import { createDecisionLogger } from '../host/logger.ts';
@@ -22,13 +23,13 @@ export function createSnapshots(
   return new Snapshots(
     {
       timers: loop.timers,
-      appliedState: () => appliedStateOf(raft, loop),
-      appliedBytes: () => loop.appliedBytes,
+      appliedState: () => appliedStateOf(raft, loop.applier.applied),
+      appliedBytes: () => loop.applier.bytes,
       connectedFollowers: () => raft.status().peers.filter(({ id }) => peers.linked.has(id)),
       store: stores.snapshots,
       machine,
       clock: host.clock,
-      writeLimiter: new BackgroundRateLimiter(host.clock, () => loop.appliedBytes),
+      writeLimiter: new BackgroundRateLimiter(host.clock, () => loop.applier.bytes),
       stages: meters.stages,
       clusterId: stores.genesis.clusterId,
       committedAtStart: stores.log.recovered.commitHint,
@@ -46,10 +47,7 @@ export function createSnapshots(
       comparison: peers.states,
     },
     {
-      send: (peer, message) => {
-        peers.send(peer, message);
-        peers.flush();
-      },
+      send: peers.sendNow,
       made: ({ id, bytes }) => log.info({ id, bytes }, 'created a snapshot'),
       fetching: ({ id, bytes }, there) => log.info({ id, bytes, there }, 'fetching a snapshot'),
       compact: (through) => {
@@ -63,7 +61,7 @@ export function createSnapshots(
   );
 }
 
-function appliedStateOf(raft: Raft, { applied: last }: NodeLoop): AppliedLogState {
+function appliedStateOf(raft: Raft, last: LogPosition): AppliedLogState {
   const { membership, index: membershipIndex } = raft.membershipAt(last.index);
   return {
     last,

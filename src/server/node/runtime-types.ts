@@ -3,11 +3,11 @@ import type { MemberId } from '../../raft/contract/types.ts';
 import type { LogStore, SnapshotStore } from '../../storage/index.ts';
 import type { QuorateError } from '../../wire/errors.ts';
 import type { Genesis, SnapshotManifest } from '../../wire/messages/peer-protocol.ts';
+import type { Peers } from '../cluster/peers.ts';
 import type { NodeSettings } from '../config/settings.ts';
-import type { ClientEffects, LoopChange, PeerEffects } from '../contract/loop-types.ts';
+import type { ClientEffects, LoopChange } from '../contract/loop-types.ts';
 import type { Logger } from '../host/logger.ts';
 import type { NodeHost } from '../host/node-host.ts';
-import type { StateComparison } from '../maintenance/integrity/state-comparison.ts';
 import type { SnapshotInstaller } from '../maintenance/snapshots/installer.ts';
 import type { RestoredState } from '../maintenance/snapshots/restore.ts';
 import type { IncidentLog } from '../metrics/incident-log.ts';
@@ -33,13 +33,7 @@ export interface RuntimeDeps {
   readonly settings: NodeSettings;
   readonly host: NodeHost;
   readonly log: Logger;
-  readonly peers: PeerEffects & {
-    /** The client address of each connected peer. */
-    readonly linked: ReadonlyMap<MemberId, string>;
-    readonly members: { readonly voters: readonly MemberId[] };
-    readonly states: StateComparison;
-    flush(): void;
-  };
+  readonly peers: Peers;
   readonly clients: ClientEffects & { flush(): void };
   readonly incidents: IncidentLog;
   readonly scheduler: Scheduler;

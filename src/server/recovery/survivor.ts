@@ -16,7 +16,6 @@ import type { Millis } from '../../base/clock.ts';
 import { shellQuote } from '../../base/printable.ts';
 import type { Membership, MembershipAt } from '../../raft/contract/membership.ts';
 import type { LogIndex, LogPosition } from '../../raft/contract/types.ts';
-import type { Raft } from '../../raft/raft.ts';
 import {
   type IdentityRecord,
   isDataLoss,
@@ -32,17 +31,11 @@ import { nodeNamesOf } from '../cluster/members/membership-plans.ts';
 import { isAddress } from '../cluster/members/peer-address.ts';
 import { type PeerPoll, recoveryBlocker } from '../cluster/members/peer-statuses.ts';
 import type { NodeSettings } from '../config/settings.ts';
-import type { CurrentRuntime } from '../contract/active-runtime.ts';
-import type { LeaderView } from '../contract/leader-view.ts';
+import type { ActiveRuntime, CurrentRuntime } from '../contract/active-runtime.ts';
 import type { Logger } from '../host/logger.ts';
 import type { NodeDirectory, NodeHost } from '../host/node-host.ts';
 import { bootstrapRecoveredCluster } from './bootstrap-recovered-cluster.ts';
 import { type BootstrapStep, type RecoveryRequest, recoveryNotNeededError } from './steps.ts';
-
-interface SurvivorRuntime {
-  readonly raft: Pick<Raft, 'status' | 'membershipAt'>;
-  readonly loop: { readonly view: LeaderView };
-}
 
 export interface SurvivorDeps {
   settings(): NodeSettings;
@@ -50,7 +43,7 @@ export interface SurvivorDeps {
   readonly log: Logger;
   /** Returns null while the node starts, stops or restarts. */
   directory(): NodeDirectory | null;
-  readonly current: Pick<CurrentRuntime<SurvivorRuntime>, 'running'>;
+  readonly current: CurrentRuntime;
   status(): NodeStatus;
   /** Asks the node's peers now. Resolves with null if the node restarts or stops meanwhile. */
   poll(): Promise<PeerPoll | null>;
@@ -251,7 +244,7 @@ export class Survivor {
   }
 
   #runningState(
-    { raft, loop: { view } }: SurvivorRuntime,
+    { raft, loop: { view } }: ActiveRuntime,
     { isTrusted }: Pick<LogSummary, 'isTrusted'>,
     timeOfDayMs: number,
   ): SurvivorState {

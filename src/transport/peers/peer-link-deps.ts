@@ -1,5 +1,11 @@
 /** The interface between one peer connection and `PeerLinks`, which manages all peer connections. */
-import type { JoinRequest, PeerHello, PeerMessage, PeerStatus } from '../../wire/messages/peer-protocol.ts';
+import type {
+  JoinRequest,
+  LinkMessage,
+  PeerHello,
+  PeerMessage,
+  PeerStatus,
+} from '../../wire/messages/peer-protocol.ts';
 import type { VersionRange } from '../../wire/versions.ts';
 import type { HandshakeRejected, HandshakeResult } from './handshake.ts';
 import type { LinkTuning } from './link-tuning.ts';
@@ -74,7 +80,7 @@ export interface PeerLinkDeps<Link> {
    */
   onHelloAccepted(link: Link, hello: PeerHello): void;
   onUp(hello: PeerHello): void;
-  onMessages(link: Link, messages: readonly PeerMessage[]): void;
+  onMessages(link: Link, messages: readonly LinkMessage[]): void;
   /**
    * Reports the settings that differ between the two nodes but do not prevent the connection, one sentence
    * each.

@@ -18,7 +18,7 @@ import {
   encodeTransientPeerFrame,
   peekFeatureLevels,
 } from '../../wire/messages/peer-codec.ts';
-import type { PeerHello, PeerMessage } from '../../wire/messages/peer-protocol.ts';
+import type { LinkMessage, PeerHello, PeerMessage } from '../../wire/messages/peer-protocol.ts';
 import type { FrameSocket } from '../sockets/frame-socket.ts';
 import { CLOSE_GOING_AWAY, CLOSE_POLICY, closeWith } from '../sockets/websocket-options.ts';
 import type { FrameFragment } from './frame-pieces.ts';
@@ -49,7 +49,7 @@ type LinkPhase =
 const HELLO_LIMITS = { maxFrameBytes: 64 * 1024 };
 
 const PING: readonly PeerMessage[] = [{ type: 'ping' }];
-const ARRIVING: readonly PeerMessage[] = [{ type: 'arriving' }];
+const ARRIVING: readonly LinkMessage[] = [{ type: 'arriving' }];
 
 interface PeerLinkParts {
   readonly socket: FrameSocket;
@@ -370,6 +370,7 @@ function isPiece(message: PeerMessage): message is FrameFragment {
   return message.type === 'piece';
 }
 
-function isApplicationMessage({ type }: PeerMessage): boolean {
+function isApplicationMessage(message: PeerMessage): message is LinkMessage {
+  const { type } = message;
   return type !== 'ping' && type !== 'piece' && type !== 'reject' && type !== 'hello';
 }

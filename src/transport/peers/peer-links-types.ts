@@ -4,6 +4,7 @@ import type { ErrorCode } from '../../wire/errors.ts';
 import type {
   Genesis,
   JoinRequest,
+  LinkMessage,
   PeerHello,
   PeerMessage,
   PeerStatus,
@@ -77,11 +78,8 @@ export interface PeerLinksHandlers {
   onUp(peer: string, hello: PeerHello): void;
   /** Called when the connection to a peer closes. Each `onUp` is followed by one `onDown`. */
   onDown(peer: string, reason: LinkCloseReason): void;
-  /**
-   * Delivers a peer's messages in the order in which they were sent. Hello, reject and ping are not
-   * delivered.
-   */
-  onMessages(peer: string, messages: readonly PeerMessage[]): void;
+  /** Delivers a peer's messages in the order in which they were sent. */
+  onMessages(peer: string, messages: readonly LinkMessage[]): void;
   /** Responds to a node that asks to join, with `admitted` or `reject`. */
   onJoinRequest(request: JoinRequest, sender: ExpectedPeerIds): PeerMessage;
   /** Returns this node's peer status, in response to that of another node. */

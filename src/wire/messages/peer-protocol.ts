@@ -173,6 +173,9 @@ export type PeerMessage =
 
 export type PeerMessageOf<Type extends PeerMessage['type']> = Extract<PeerMessage, { readonly type: Type }>;
 
+/** What a link delivers. The transport keeps the other messages to itself (transport/peers/peer-link.ts). */
+export type LinkMessage = Exclude<PeerMessage, PeerMessageOf<'hello' | 'reject' | 'ping' | 'piece'>>;
+
 /** The messages with which empty nodes carry out `quorate init` (server/cluster/bootstrap/bootstrap.ts). */
 export type ClusterInitMessage =
   /**

@@ -36,8 +36,8 @@ export const LEVELS: readonly Mutant[] = [
     name: 'level-clock-request-to-old-node',
     effect: 'A node of version 0.3 gets a message that it cannot decode.',
     file: 'src/server/cluster/peer-router.ts',
-    find: 'if (negotiatedLevel >= LEVEL_0_4) owners.clocks.linkUp(peer);',
-    replace: 'owners.clocks.linkUp(peer);',
+    find: 'if (negotiatedLevel >= LEVEL_0_4) peers.clocks.linkUp(peer);',
+    replace: 'peers.clocks.linkUp(peer);',
     detector: violates('other-version', 'a node gets nothing above its feature level'),
   },
   {

@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import { buildProgram } from '../../../src/cli/program.ts';
 import { paths, readText, textFiles } from '../../tidy/repository.ts';
 import { fakeIo } from '../../unit/cli/fake-io.ts';
+import { PEER_MESSAGES } from '../../unit/wire/samples.ts';
 import { commandsPage } from './commands-page.ts';
 import { doctorPage } from './doctor-page.ts';
 import { errorsPage } from './errors-page.ts';
@@ -82,4 +83,9 @@ test('no page dates a measurement, because past runs live in Git', () => {
 
   const page = '## 0.3.0 – 2027-01-05\nIt took 3 s on 2026-12-29, with `--time 2026-12-31T06:13:15Z`.';
   expect(datesIn(page)).toEqual(['2026-12-29']);
+});
+
+test('the architecture page names the owner of every peer message', () => {
+  const section = /## A peer's message.*?\n## /su.exec(readText('docs/internals/architecture.md'))?.[0];
+  expect(Object.keys(PEER_MESSAGES).filter((type) => section?.includes(`\`${type}\``) !== true)).toEqual([]);
 });

@@ -16,7 +16,7 @@
 import type { Cancel, Millis } from '../../../base/clock.ts';
 import type { MemberId } from '../../../raft/contract/types.ts';
 import { isOutOfDescriptors, type LogStore, type PeerWriteCounts } from '../../../storage/index.ts';
-import type { PeerMessage } from '../../../wire/messages/peer-protocol.ts';
+import type { LinkMessage, PeerMessage } from '../../../wire/messages/peer-protocol.ts';
 import type { HostClock } from '../../host/node-host.ts';
 
 /**
@@ -113,7 +113,7 @@ export class RollbackDetector {
   }
 
   /** Reads the write counts in a frame. Returns its messages, without Raft's if the peer is an older copy. */
-  filter(peer: MemberId, frame: readonly PeerMessage[]): readonly PeerMessage[] {
+  filter(peer: MemberId, frame: readonly LinkMessage[]): readonly LinkMessage[] {
     for (const message of frame) {
       if (message.type === 'durableWrites') this.#onWriteCount(peer, message.writes);
       else if (message.type === 'rememberedWrites') this.#onRememberedCount(peer, message.writes);

@@ -44,7 +44,7 @@ import type { NodeDirectory } from '../../host/node-host.ts';
 import { genesisMembership } from './genesis-members.ts';
 import { Greeters } from './greeters.ts';
 import { planMemberChange } from './member-change-plans.ts';
-import { configuredMembers, listMembers, type MemberList } from './member-list.ts';
+import { configuredMembers, describeMembers, listMembers, type MemberList } from './member-list.ts';
 import { type MemberNumberInputs, memberNumberOf } from './member-numbers.ts';
 import {
   describeUnclaimedRegistrations,
@@ -164,7 +164,9 @@ export class ClusterMembers {
    * it is committed. Throws FORMAT_UNSUPPORTED if this version does not support the membership's feature
    * level.
    */
-  onMembershipChanged({ membership, index, isCommitted }: EffectiveMembership, links: MemberLinks): void {
+  onMembershipChanged(change: EffectiveMembership, links: MemberLinks): void {
+    const { membership, index, isCommitted } = change;
+    this.#effects.explain?.({ about: 'members' }, describeMembers(change));
     assertFeatureLevel(membership, this.#effects.levels, `cluster "${this.#settings.clusterName}"`);
     const isNew = index > (this.#committedMembership?.index ?? 0);
     // After a crash, the log can have members that the identity file lacks.

@@ -1,8 +1,9 @@
-/** Turns a membership into the list that the status shows. */
+/** Turns a membership into the list that the status shows, or into a line of the log. */
+import type { EffectiveMembership } from '../../../raft/contract/io.ts';
 import type { Membership, Placement, Registration } from '../../../raft/contract/membership.ts';
 import type { MemberId } from '../../../raft/contract/types.ts';
 import { formatEndpoint } from '../../../wire/names/endpoints.ts';
-import { nodeNameOf } from '../../../wire/names/member-id.ts';
+import { incarnationOf, nodeNameOf } from '../../../wire/names/member-id.ts';
 import { canRemainNonVoter } from '../../../wire/names/registrations.ts';
 import type { NodeSettings } from '../../config/settings.ts';
 
@@ -69,4 +70,20 @@ function roleOf(id: MemberId, membership: Membership): MemberInfo['role'] {
     return canRemainNonVoter(membership, id) ? 'replica' : 'learner';
   }
   return [...voters, ...learners].some((each) => nodeNameOf(each) === nodeNameOf(id)) ? 'voter' : 'leaving';
+}
+
+/**
+ * Describes a membership for a log message. Each member is shown as its name plus the first digits of its
+ * data directory's random id (the incarnation), as in `n3#5f0c`.
+ */
+export function describeMembers({ membership, index, isCommitted }: EffectiveMembership): string {
+  const { voters, outgoing, learners } = membership;
+  const parts = [`voters ${formatMemberIds(voters)}`];
+  if (outgoing.length > 0) parts.push(`in joint consensus with outgoing voters ${formatMemberIds(outgoing)}`);
+  if (learners.length > 0) parts.push(`learners ${formatMemberIds(learners)}`);
+  return `members since entry ${index}, ${isCommitted ? 'committed' : 'not committed yet'}: ${parts.join('; ')}`;
+}
+
+function formatMemberIds(ids: readonly MemberId[]): string {
+  return ids.map((id) => `${nodeNameOf(id)}#${incarnationOf(id).slice(0, 4)}`).join(', ');
 }

@@ -10,12 +10,13 @@ import type { ApiConnection, ApiResponse, ClientInfo, ProtocolAdapter } from '..
 import type { Cancel } from '../../../base/clock.ts';
 import type { Principal } from '../../../kv/contract/principal.ts';
 import { responseBytes } from '../../../ops/response-size.ts';
+import type { DecisionLogger } from '../../../raft/contract/io.ts';
 import { maxClientFrameBytes } from '../../../wire/defaults.ts';
 import type { ErrorCode, QuorateError } from '../../../wire/errors.ts';
 import type { InvalidRequest, ReceivedMessage } from '../../../wire/messages/client-protocol.ts';
 import type { NodeLimits } from '../../config/settings.ts';
-import type { ConnectionId, LoopEvent } from '../../contract/loop-types.ts';
-import type { HostClock } from '../../host/node-host.ts';
+import type { ClientEffects, ConnectionId, LoopEvent } from '../../contract/loop-types.ts';
+import type { HostClock, LoopObserver } from '../../host/node-host.ts';
 import type { ClientMemory, Reservation } from './client-memory.ts';
 
 /** If an adapter holds more unsent bytes than this, the node stops reading from that client. */
@@ -63,9 +64,12 @@ interface ClientPortParts {
    * Tells the scheduler that an etcd or HTTP client has sent a request. For WebSockets, `FrameReceiver` does.
    */
   readonly recordArrival?: (principal: Principal) => void;
+  /** Logs each message for `--log-level trace`, without its keys and values. */
+  readonly trace?: DecisionLogger | undefined;
+  readonly tap?: LoopObserver | undefined;
 }
 
-export class ClientPort {
+export class ClientPort implements ClientEffects {
   readonly #parts: ClientPortParts;
   readonly #post: (event: LoopEvent) => void;
   readonly #clients = new Map<ConnectionId, PortClient>();
@@ -75,7 +79,7 @@ export class ClientPort {
    */
   #withResponses = new Set<ConnectionId>();
   readonly #withNotifications = new Set<ConnectionId>();
-  readonly #memory: ClientMemory;
+  readonly memory: ClientMemory;
   #lastId: ConnectionId = 0;
   #httpCount = 0;
   /** Cancels the scheduled flush of the remaining low-priority messages; null if no flush is scheduled. */
@@ -83,7 +87,7 @@ export class ClientPort {
 
   constructor(parts: ClientPortParts) {
     this.#parts = parts;
-    this.#memory = parts.memory;
+    this.memory = parts.memory;
     this.#post = parts.post;
   }
 
@@ -100,8 +104,8 @@ export class ClientPort {
       info,
       adapter,
       outbox: [],
-      responseMemory: this.#memory.open(principal, () => this.#terminate(client)),
-      requestMemory: this.#memory.open(principal, () => this.#terminate(client), 'requests'),
+      responseMemory: this.memory.open(principal, () => this.#terminate(client)),
+      requestMemory: this.memory.open(principal, () => this.#terminate(client), 'requests'),
       closing: false,
       paused: false,
     };
@@ -121,7 +125,7 @@ export class ClientPort {
       },
       send: (requests) => this.#receive(connection, client, requests),
       onUnsentBytesChanged: () => this.#onUnsentBytesChanged(connection, client),
-      setBufferedRequestBytes: (bytes) => this.#memory.setRequestBytes(client.requestMemory, bytes),
+      setBufferedRequestBytes: (bytes) => this.memory.setRequestBytes(client.requestMemory, bytes),
       close: () => this.#onClientClosed(connection, client),
     };
   }
@@ -138,6 +142,9 @@ export class ClientPort {
       info.protocol === 'websocket'
         ? requests
         : requests.map((request) => validateLocalRequest(request, maxBytes));
+    for (const { type } of messages) {
+      this.#parts.trace?.({ about: 'message' }, `received from client ${connection}: ${type}`);
+    }
     this.#post({ type: 'clientMessages', connection, messages });
   }
 
@@ -152,6 +159,8 @@ export class ClientPort {
   }
 
   send(connection: ConnectionId, message: ApiResponse): void {
+    this.#parts.trace?.({ about: 'message' }, `sent to client ${connection}: ${message.type}`);
+    this.#parts.tap?.responded(connection, message);
     const client = this.#clients.get(connection);
     if (client === undefined) return;
     client.outbox.push(message);
@@ -181,7 +190,7 @@ export class ClientPort {
       }
       this.#withResponses = new Set();
     }
-    this.#memory.releasePendingResponses();
+    this.memory.releasePendingResponses();
     if (this.#withNotifications.size > 0) this.#flushNotifications();
   }
 
@@ -215,9 +224,9 @@ export class ClientPort {
     if (client.closing) return adapter.close();
     const waitingBytes = totalBytes(client.outbox);
     if (waitingBytes > MAX_UNSENT_BYTES) return this.#terminate(client);
-    this.#memory.setUsage(client.responseMemory, adapter.unsentBytes, waitingBytes);
+    this.memory.setUsage(client.responseMemory, adapter.unsentBytes, waitingBytes);
     this.#pauseIfSlow(connection, client);
-    this.#memory.enforceLimit();
+    this.memory.enforceLimit();
   }
 
   #pauseIfSlow(connection: ConnectionId, client: PortClient): void {
@@ -231,7 +240,7 @@ export class ClientPort {
     this.#resumeIfDrained(connection, client);
     if (client.closing) return;
     this.#pauseIfSlow(connection, client);
-    this.#memory.enforceLimit();
+    this.memory.enforceLimit();
   }
 
   #terminate(client: PortClient): void {
@@ -242,13 +251,13 @@ export class ClientPort {
   }
 
   #releaseMemory({ responseMemory, requestMemory }: PortClient): void {
-    this.#memory.close(responseMemory);
-    this.#memory.close(requestMemory);
+    this.memory.close(responseMemory);
+    this.memory.close(requestMemory);
   }
 
   #resumeIfDrained(connection: ConnectionId, client: PortClient): void {
     if (!this.#clients.has(connection)) return;
-    this.#memory.setUsage(client.responseMemory, client.adapter.unsentBytes);
+    this.memory.setUsage(client.responseMemory, client.adapter.unsentBytes);
     if (!client.paused || client.adapter.unsentBytes > BUFFERED_BYTES_PAUSE / 2) return;
     if (client.outbox.length > 0) return this.#flushClient(connection, client);
     client.paused = false;

@@ -132,7 +132,7 @@ export class ClientRequests {
       leaderless !== null || peekOperationSpec(message.operation)?.permission === 'admin';
     const access = isCheckedLocally ? this.#machine.access : this.#newestAccess();
     const rejection = this.#runCheckCatchingBugs(() =>
-      checkWriteRequest(message, this.#limits, this.#deps.peers.featureLevel(), access && { access, sender }),
+      checkWriteRequest(message, this.#limits, this.#deps.peers.members.level, access && { access, sender }),
     );
     if (rejection !== null) {
       return this.#reject(sender, message.id, nameOfOperation(message.operation), rejection);

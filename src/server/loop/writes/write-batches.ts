@@ -65,7 +65,7 @@ export function createInboundBatch(
   peer: MemberId,
   link: number | null,
   batch: number,
-  requests: readonly (EncodedRequest | ForwardResult)[],
+  requests: readonly EncodedRequest[],
 ): InboundBatch {
   const results = requests.map(() => undefined);
   return { peer, link, batch, results, missing: requests.length };
@@ -97,6 +97,8 @@ export interface WritePathOptions {
   readonly heartbeatMs: Millis;
   /** Returns the request as it may enter the log, or why it is rejected for lack of disk space or memory. */
   readonly checkSpace: (request: EncodedRequest) => EncodedRequest | string;
+  /** Checks a write of a peer. An entry that cannot be decoded would stop every node. */
+  readonly checkForwarded: (request: EncodedRequest) => { code: ErrorCode; message: string } | null;
 }
 
 /** The callbacks through which the write path responds to clients. */

@@ -25,8 +25,7 @@ import type { RaftResult } from '../../../raft/contract/io.ts';
 import type { LogIndex, MemberId, RequestRef, Term } from '../../../raft/contract/types.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import type { ErrorCode } from '../../../wire/errors.ts';
-import type { EncodedRequest } from '../../../wire/log/envelope.ts';
-import type { ForwardResult } from '../../../wire/messages/peer-protocol.ts';
+import type { ForwardResult, PeerMessageOf } from '../../../wire/messages/peer-protocol.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import { isExpiry, isRenewal } from '../../../wire/operations/write-priority.ts';
 import type { LeaderView } from '../../contract/leader-view.ts';
@@ -224,16 +223,7 @@ export class WritePath {
     for (const request of this.#waiting.takeAll()) this.route(request);
   }
 
-  /**
-   * Accepts a batch of writes that a peer has forwarded. The caller has validated them, and has replaced each
-   * invalid write with its rejection (a `ForwardResult`).
-   */
-  acceptForwarded(
-    peer: MemberId,
-    batch: number,
-    requests: readonly (EncodedRequest | ForwardResult)[],
-    maxDelayMs: Millis,
-  ): void {
+  acceptForwarded(peer: MemberId, { batch, requests, maxDelayMs }: PeerMessageOf<'forward'>): void {
     const inbound = batches.createInboundBatch(peer, this.#view.linkIdOf(peer), batch, requests);
     if (!this.#view.isLeader) {
       const count = `rejected ${requests.length} forwarded writes`;
@@ -244,7 +234,16 @@ export class WritePath {
     }
     const proposals: Proposal[] = [];
     requests.forEach((request, slot) => {
-      if ('accepted' in request) return this.#recordForwardResult(inbound, slot, request);
+      const rejection = this.#options.checkForwarded(request);
+      if (rejection !== null) {
+        const { code, message } = rejection;
+        return this.#recordForwardResult(inbound, slot, {
+          accepted: false,
+          code,
+          message,
+          outcome: 'not-applied',
+        });
+      }
       if (!this.#view.isLeader) return this.#recordForwardResult(inbound, slot, notLeaderResult());
       proposals.push(this.#longWrites.toProposal({ type: 'peer', batch: inbound, slot }, request));
     });

@@ -2,7 +2,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 
-import type { NodeStatus } from '../../../admin/status.ts';
 import type { OpenConnection } from '../../../api/connection.ts';
 import type {
   CallerIdentity,
@@ -49,7 +48,6 @@ export interface EtcdPortDeps {
   readonly isSecure: boolean;
   readonly io: IoLane;
   readonly memory: ClientMemory;
-  status(): NodeStatus;
 }
 
 /** How long `close` waits for open etcd calls to finish before it destroys their connections. */
@@ -143,10 +141,6 @@ export class EtcdPort implements EtcdAdapterDeps {
     for (const wake of this.#healthListeners) wake();
   }
 
-  get #isStopping(): boolean {
-    return this.#phase === 'draining' || this.#phase === 'closed';
-  }
-
   get traffic(): GrpcTraffic {
     return { methods: this.methods, ...(this.#adapter?.grpcBytes ?? { sentBytes: 0, receivedBytes: 0 }) };
   }
@@ -154,7 +148,7 @@ export class EtcdPort implements EtcdAdapterDeps {
   serve(socket: Socket, authenticate: AuthenticateCall, owner: ClientPrincipal | null): void {
     // An 'error' event without a listener would end the process.
     socket.on('error', () => socket.destroy());
-    if (this.#isStopping) return void socket.destroy();
+    if (this.#health === 'stopping') return void socket.destroy();
     const admit: IdentifyCaller = (headers) => {
       const sender = authenticate(headers);
       if ('code' in sender) {
@@ -249,7 +243,7 @@ export class EtcdPort implements EtcdAdapterDeps {
   }
 
   cluster(): EtcdCluster {
-    const status = this.#deps.status();
+    const status = this.#deps.admin.status();
     const { term, leader } = status;
     const full = status.rejectsGrowth ? new Set([...status.lowDiskMembers, ...status.lowMemoryMembers]) : [];
     return {

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 
 import type { NodeStatus } from '../../../../src/admin/status.ts';
 import { createStateMachine } from '../../../../src/kv/index.ts';
-import { createLeaderTasks } from '../../../../src/server/admin/call-route.ts';
+import { createPeerTasks } from '../../../../src/server/admin/call-route.ts';
 import type { NodeAdmin } from '../../../../src/server/admin/node-admin.ts';
 import type { LoopEvent } from '../../../../src/server/contract/loop-types.ts';
 import { interruptionError } from '../../../../src/server/node/node-errors.ts';
@@ -112,7 +112,7 @@ test('the leader checks the permission of a route that a follower has passed on'
     catchUp: () => Promise.resolve(1),
   });
   const transferBy = (principal: `user:${string}`) =>
-    createLeaderTasks(admin).authorize({ principal }, 1_000, { type: 'route', name: 'transfer', query: '' });
+    createPeerTasks(admin).authorize({ principal }, 1_000, { type: 'route', name: 'transfer', query: '' });
   await expect(transferBy('user:app')).rejects.toMatchObject({ code: 'PERMISSION_DENIED' });
   await transferBy('user:ops');
 });
@@ -120,7 +120,7 @@ test('the leader checks the permission of a route that a follower has passed on'
 test.for(['init', 'recover', 'status', 'snapshot', 'reportBackup', 'constructor'])(
   'the leader does not take %s from a peer',
   async (name) => {
-    const handled = createLeaderTasks(nodeAdmin()).handle(
+    const handled = createPeerTasks(nodeAdmin()).handle(
       { type: 'route', name, query: '' },
       { principal: 'user:root' },
     );

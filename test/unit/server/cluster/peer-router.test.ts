@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest';
 
 import type { Entry } from '../../../../src/raft/contract/entry.ts';
-import type { PeerMessage } from '../../../../src/wire/messages/peer-protocol.ts';
+import type { LinkMessage, PeerMessage } from '../../../../src/wire/messages/peer-protocol.ts';
 import { PEER_MESSAGES } from '../../wire/samples.ts';
 import { heartbeat } from '../loop/loop-fixture.ts';
 import { memberNamed, SingleNode } from '../maintenance/snapshots/single-node.ts';
 import { instantDisk } from '../maintenance/snapshots/snapshot-nodes.ts';
 
 const NOOP: Entry = { kind: 'noop', index: 1, term: 1, termId: 0 };
-const APPEND: PeerMessage = {
+const APPEND: LinkMessage = {
   type: 'raft',
   message: { ...heartbeat(0, 1), from: memberNamed('n2'), to: memberNamed('n1'), entries: [NOOP] },
 };
@@ -41,7 +41,7 @@ test("a peer's rollback is seen before an append that precedes it in the same fr
   expect(node.runtime.raft.lastIndex).toBe(0);
 });
 
-test.for<PeerMessage>([{ type: 'logRegression' }, { type: 'rememberedWrites', writes: 1_000 }])(
+test.for<LinkMessage>([{ type: 'logRegression' }, { type: 'rememberedWrites', writes: 1_000 }])(
   "this node's own rollback, shown by $type, is seen before an append of the same frame",
   async (proof) => {
     const { node } = await follower();

@@ -2,12 +2,12 @@ import { expect, test } from 'vitest';
 
 import type { MemberId } from '../../../../src/raft/contract/types.ts';
 import { RollbackDetector } from '../../../../src/server/cluster/divergence/rollback-detector.ts';
-import type { PeerMessage } from '../../../../src/wire/messages/peer-protocol.ts';
+import type { LinkMessage, PeerMessage } from '../../../../src/wire/messages/peer-protocol.ts';
 import { nodeId } from '../../../property/raft/ids.ts';
 import { turn } from '../../storage/memory-disk.ts';
 import { ManualClock } from '../../transport/manual-clock.ts';
 
-const VOTE: PeerMessage = {
+const VOTE: LinkMessage = {
   type: 'raft',
   message: {
     type: 'voteResponse',
@@ -57,7 +57,7 @@ class CountingNode {
   }
 
   /** Returns the messages that may reach the core. */
-  hears(...messages: readonly PeerMessage[]): readonly PeerMessage[] {
+  hears(...messages: readonly LinkMessage[]): readonly PeerMessage[] {
     return this.counts.filter(nodeId('n2'), messages);
   }
 }

@@ -10,7 +10,7 @@ const REJECTED = { code: 'PROTOCOL_MISMATCH', outcome: 'not-applied' };
 function leaderBelowTheLevel(): LoopFixture {
   const fixture = new LoopFixture(['n1', 'n2', 'n3']);
   fixture.becomeLeader(1_000);
-  fixture.featureLevel = INITIAL_FEATURE_LEVEL - 1;
+  fixture.members.level = INITIAL_FEATURE_LEVEL - 1;
   return fixture;
 }
 
@@ -21,7 +21,7 @@ test('a node rejects an operation until the cluster has its feature level', () =
   const message =
     'this increment requires feature level 0.3, but the cluster is at 0.2; run Quorate 0.3 or later on all members';
   expect(fixture.responses()).toMatchObject([{ type: 'failed', id: 1, message, ...REJECTED }]);
-  fixture.featureLevel = INITIAL_FEATURE_LEVEL;
+  fixture.members.level = INITIAL_FEATURE_LEVEL;
   fixture.receiveFromClient(increment(2), 1_000);
   fixture.settle(1_000);
   fixture.acknowledge(fixture.lastSent, 1_000);

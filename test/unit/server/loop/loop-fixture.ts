@@ -98,7 +98,7 @@ export class LoopFixture {
   readonly meters = new NodeMetrics();
   readonly changes: LoopChange[] = [];
   #needsSnapshot = false;
-  featureLevel = FEATURE_LEVELS.max;
+  readonly members = { level: FEATURE_LEVELS.max };
 
   constructor(
     voters: readonly string[],
@@ -142,8 +142,8 @@ export class LoopFixture {
     const deps: LoopDeps = {
       peers: {
         membersChanged: () => {},
-        timeOfDay: () => null,
-        featureLevel: () => this.featureLevel,
+        clocks: { boundsAt: () => null },
+        members: this.members,
         send: (_peer, message) => this.toPeer.push(message),
       },
       clients: {

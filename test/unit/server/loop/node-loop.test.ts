@@ -251,7 +251,7 @@ describe('a single node', () => {
     fixture.settle(600);
     fixture.receiveFromClient(increment(1), 600);
     fixture.settle(600);
-    expect(fixture.loop.applied).toStrictEqual({ index: 2, term: 1 });
+    expect(fixture.loop.applier.applied).toStrictEqual({ index: 2, term: 1 });
   });
 
   it('acknowledges nothing while its disk is busy', () => {

@@ -243,7 +243,7 @@ describe('a key with a time to live on a leader', () => {
     ['is extended at feature level 0.3', 3, 60_000],
   ])('%s by the time during which its leader was paused', (_, featureLevel, leftMs) => {
     const node = new Node();
-    node.fixture.featureLevel = featureLevel;
+    node.fixture.members.level = featureLevel;
     node.ask(expiringPut('k', 60_100));
     node.pass(100);
     node.pause(5_000);

@@ -29,8 +29,8 @@ class ForwardingFixture {
         peers: {
           send: toPeer,
           membersChanged: () => {},
-          timeOfDay: () => null,
-          featureLevel: () => INITIAL_FEATURE_LEVEL,
+          clocks: { boundsAt: () => null },
+          members: { level: INITIAL_FEATURE_LEVEL },
         },
       },
       { machine: createStateMachine(), maxEntryBytes: MAX_BATCH_BYTES, weights: new Map() },

@@ -1,9 +1,8 @@
 /** A node of a two-node cluster that needs a snapshot, and the snapshots of the other node. */
 import { expect } from 'vitest';
 
-import type { PeerMessage } from '../../../../../src/wire/messages/peer-protocol.ts';
 import { memberNamed, SingleNode } from './single-node.ts';
-import { instantDisk, SnapshotNode } from './snapshot-nodes.ts';
+import { instantDisk, isSnapshotMessage, SnapshotNode } from './snapshot-nodes.ts';
 
 const N1 = memberNamed('n1');
 const N2 = memberNamed('n2');
@@ -19,8 +18,9 @@ export interface Behind {
 /** n2 leads a cluster of two in this term, and has compacted entries that n1 lacks. */
 export async function laggingFollower(disk = instantDisk(), term = 1): Promise<Behind> {
   const node = await SingleNode.open(['n1', 'n2'], disk);
-  const post = (message: PeerMessage): void => node.receive('n2', message);
-  const leader = new SnapshotNode('n2', node.clock, instantDisk(), (_to, message) => post(message));
+  const leader = new SnapshotNode('n2', node.clock, instantDisk(), (_to, message) => {
+    if (isSnapshotMessage(message)) node.receive('n2', message);
+  });
   leader.term = term;
   leader.membership = { voters: [N1, N2], outgoing: [], learners: [] };
   leader.durableTerm = term;
@@ -30,7 +30,7 @@ export async function laggingFollower(disk = instantDisk(), term = 1): Promise<B
   const tell = (): void => {
     const base = leader.store.manifests[0]?.last ?? expect.unreachable();
     const said = { from: N2, to: N1, term, base, readSeq: 0, sentAt: node.clock.now() };
-    post({ type: 'raft', message: { type: 'installSnapshot', ...said } });
+    node.receive('n2', { type: 'raft', message: { type: 'installSnapshot', ...said } });
   };
   return { node, leader, tell };
 }

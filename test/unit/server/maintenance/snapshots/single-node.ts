@@ -19,7 +19,7 @@ import {
   openDataDirectory,
 } from '../../../../../src/storage/index.ts';
 import type { ServerMessage } from '../../../../../src/wire/messages/client-protocol.ts';
-import type { Genesis, PeerMessage } from '../../../../../src/wire/messages/peer-protocol.ts';
+import type { Genesis, LinkMessage, PeerMessage } from '../../../../../src/wire/messages/peer-protocol.ts';
 import { memberId } from '../../../../../src/wire/names/member-id.ts';
 import { encodeOperation } from '../../../../../src/wire/operations/operation-codec.ts';
 import { NEVER_FULL } from '../../../../support/client-memory.ts';
@@ -99,10 +99,10 @@ export class SingleNode {
       rejoin: unused,
       failed: (error) => void this.failures.push(error),
     };
-    const peers = new Peers(node);
+    const peers = new Peers(node, (owners) => new PeerRouter(owners));
     peers.send = (peer, message) => this.onPeerMessage(peer, message);
     this.peers = peers;
-    this.router = new PeerRouter(peers, node);
+    this.router = new PeerRouter(peers);
     const deps: RuntimeDeps = {
       settings,
       host,
@@ -145,9 +145,9 @@ export class SingleNode {
   }
 
   /** Delivers one frame of the node `name`, which connects first if it has not yet. */
-  receive(name: string, ...frame: readonly PeerMessage[]): void {
+  receive(name: string, ...frame: readonly LinkMessage[]): void {
     if (this.peers.table.clientAddressOf(name) === null) {
-      this.router.onLinkUp(name, { ...PEER_MESSAGES.hello, nodeId: name, incarnation: INCARNATION });
+      this.router.onUp(name, { ...PEER_MESSAGES.hello, nodeId: name, incarnation: INCARNATION });
     }
     this.router.onMessages(name, frame);
   }

@@ -29,6 +29,10 @@ import { ManualClock } from '../../../transport/manual-clock.ts';
 /** The amount of log between two snapshots. `SnapshotNode.write` determines the current amount. */
 export const EVERY_BYTES = 1_000;
 
+export function isSnapshotMessage(message: PeerMessage): message is Parameters<Snapshots['receive']>[1] {
+  return ['snapshotRequest', 'snapshot', 'partRequest', 'part'].includes(message.type);
+}
+
 export class SnapshotNodes {
   readonly clock = new ManualClock();
   readonly #nodes = new Map<string, SnapshotNode>();
@@ -185,10 +189,7 @@ export class SnapshotNode {
 
   /** Ignores the messages that are not about snapshots. */
   receive(from: MemberId, message: PeerMessage): void {
-    const { type } = message;
-    if (type === 'snapshotRequest' || type === 'snapshot' || type === 'partRequest' || type === 'part') {
-      this.snapshots.receive(from, message);
-    }
+    if (isSnapshotMessage(message)) this.snapshots.receive(from, message);
   }
 
   /** Applies `records` more puts, and counts enough log bytes to make a snapshot due. */
