@@ -119,7 +119,7 @@ export class NodeRuntime implements ActiveRuntime {
   }
 
   readonly post = (event: LoopEvent): void => {
-    if (event.type === 'persisted' && this.#isStalled) this.#endStall();
+    if (event.type === 'persisted' && this.#isStalled && !this.#driver.isHalted) this.#endStall();
     this.#driver.post(event);
   };
 
