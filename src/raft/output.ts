@@ -1,6 +1,6 @@
 /**
- * What `Raft.drain` returns. `hasOutput` and `takeOutput` list the same sources, and each source has one
- * condition that both use. invariants/step-checker.ts checks that the two agree.
+ * Builds the result of `Raft.drain`. `hasOutput` must be true whenever `takeOutput` would do anything, so both
+ * use the same condition for each source. invariants/step-checker.ts checks that they agree.
  */
 import type { Millis } from '../base/clock.ts';
 import { EMPTY_LIST, type LeadershipStatus, type LogWrite, type RaftOutput } from './contract/io.ts';

@@ -52,8 +52,8 @@ export class JoinResponder {
   /**
    * Responds to a join request. A new node's request is also forwarded to all connected peers, because only
    * the leader adds members and the new node may not know the leader's address. An existing member sends a
-   * join request to announce its new address. That request is forwarded later by `MemberSearch`, once this node has
-   * connected to the new address.
+   * join request to announce its new address. That request is forwarded later by `MemberSearch`, once this node
+   * has connected to the new address.
    */
   #respondToNode(request: JoinRequest, { certified }: ExpectedPeerIds): PeerMessage {
     const { directory, members, forks, links, current, search } = this.#parts;

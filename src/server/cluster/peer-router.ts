@@ -33,7 +33,7 @@ export class PeerRouter implements PeerLinksHandlers {
     const peers = this.#peers;
     const { peer, client } = peers.table.connectionTo(name);
     for (const message of frame) peers.trace('received', peer, message);
-    // For the rest of this node, a peer with another history is not connected.
+    // Treat a peer with another history as disconnected.
     if (peers.forks.receiveAndCheckFork(peer, frame)) {
       this.#unlink(peer, { closed: false });
       return peers.flush();
@@ -41,7 +41,7 @@ export class PeerRouter implements PeerLinksHandlers {
     if (!peers.linked.has(peer)) this.#link(peer, client);
     const messages: LoopMessage[] = [];
     for (const message of peers.rollbacks.filter(peer, frame)) this.#route(peer, message, messages);
-    // The loop gets its messages in one event. Even without any, its turn does what the others have left due.
+    // Post even an empty list, because another owner may have set one of the loop's timers.
     const runtime = peers.node.current.running;
     if (runtime === null) this.#rejectForwardedWrites(peer, messages);
     else runtime.post({ type: 'peerMessages', peer, messages });
@@ -82,19 +82,19 @@ export class PeerRouter implements PeerLinksHandlers {
       case 'adminRequest':
         if (message.task.type === 'report') return peers.relay.onRequest(peer, message, message.task.call);
         return peers.leaderRequests.onRequest(peer, message, message.task);
-      case 'adminResponse': // Only the one that has sent the request knows its id.
+      case 'adminResponse': // The one that has not sent the request ignores its id.
         peers.relay.onResponse(peer, message);
         return peers.leaderRequests.onResponse(peer, message);
       case 'clockRequest':
       case 'clockResponse':
         return peers.clocks.receive(peer, message);
-      case 'outline': // The fork gate, above
+      case 'outline': // Already read by the fork gate
       case 'forked':
-      case 'durableWrites': // The rollback gate, above
+      case 'durableWrites': // Already read by the rollback gate
       case 'rememberedWrites':
-      case 'admitted': // MemberSearch, as the response to its own join request
+      case 'admitted': // MemberSearch, but only on the connection of a join request
       case 'recoveredCluster':
-      case 'peerStatus': // PeerPoller, through `onPeerStatus`
+      case 'peerStatus': // PeerPoller, but only through `onPeerStatus`
         return;
       default:
         return unreachable(message);
@@ -153,7 +153,7 @@ export class PeerRouter implements PeerLinksHandlers {
     this.#unlink(peer, { closed: reason === 'closed' });
   }
 
-  /** Tells the owners behind the fork gate that the peer's messages reach them. */
+  /** Marks the peer as linked, and tells the owners behind the fork gate. */
   #link(peer: MemberId, client: string): void {
     const { table, rollbacks, node, leaderRequests } = this.#peers;
     table.linked.set(peer, client);

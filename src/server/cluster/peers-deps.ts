@@ -28,7 +28,7 @@ export interface PeersDeps {
   readonly admin: LeaderTasks & Pick<RelayDeps, 'report'>;
   /** Called once, when the cluster's genesis record (cluster id and first voters) is durable on this node. */
   readonly bootstrapped: (genesis: Genesis) => void;
-  /** Closes these peers and the runtime, changes the data directory with `work`, and joins the cluster again. */
+  /** Closes these peers and the runtime, changes the data directory with `work`, and joins again. */
   readonly rejoin: (work: () => Promise<void>) => void;
   /** Called on a fatal error: this node can never join the cluster, or its disk has failed. */
   readonly failed: (error: unknown) => void;

@@ -100,7 +100,7 @@ export type LoopChange =
   /** The graceful shutdown has finished. */
   | { readonly type: 'stopped' };
 
-/** `awaited`: there is no leader, and requests wait for one. `lost`: they no longer wait (no-leader-timeout.ts). */
+/** `awaited`: there is no leader, and requests wait for one. `lost`: they no longer wait. */
 export type LeaderKnowledge = 'known' | 'awaited' | 'lost';
 
 /** `applying`: the node would be ready if it had applied all committed entries (status/readiness.ts). */

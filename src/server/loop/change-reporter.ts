@@ -46,7 +46,7 @@ export class ChangeReporter {
     if (marked.readiness) this.#reportReadiness();
   }
 
-  /** A new term counts as a change, because it can make older rules replace the stored ones (stored-access.ts). */
+  /** Also reports a new term, whose rules replace stored ones even if their revision is lower. */
   #reportAccess(): void {
     const state = this.#loop.access;
     const { term } = this.#loop.applier.applied;
@@ -66,8 +66,8 @@ export class ChangeReporter {
   }
 
   /**
-   * Any turn can make a node ready, so the mark stays until it is. A ready node stays ready while it applies
-   * later entries, or it would report twice for each write.
+   * A node that is not ready is checked in every turn. A ready one ignores its apply backlog, or each write
+   * would report two changes.
    */
   #reportReadiness(): void {
     const measured = readyStateOf({ raft: this.#raft, isCatchingUp: this.#deps.isFetchingSnapshot() });

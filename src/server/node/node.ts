@@ -4,7 +4,7 @@
  * to `#onRuntimeEvent`.
  *
  * If its data cannot be used, the node starts again with a new directory, as a new member with the same name.
- * If it has another history than its cluster, it keeps its data and only tells its peers so
+ * If its history differs from its cluster's, it keeps its data, stops serving, and tells its peers
  * (divergence/fork-detector.ts). A recovery retires the node, and then makes it the initial member or a new
  * member of a recovered cluster (server/recovery). The node fails if another process uses its name,
  * if a disk operation fails, or if an invariant is broken.
@@ -516,7 +516,7 @@ export class RunningNode {
     loader.load();
   }
 
-  /** The one way out of a runtime. */
+  /** Handles every event that a runtime reports. */
   #onRuntimeEvent(event: RuntimeEvent, member: MemberParts): void {
     const { directory, peers, loader } = member;
     const { running, serving } = this.#current;
@@ -549,7 +549,7 @@ export class RunningNode {
     }
   }
 
-  /** Passes a change of a runtime that serves to all parts that depend on it. */
+  /** Passes a change to the parts that depend on it. Called only while the runtime serves. */
   #onLoopChange(change: ServingChange, runtime: NodeRuntime, { directory, peers }: MemberParts): void {
     switch (change.type) {
       case 'access':

@@ -63,7 +63,7 @@ export class RaftStorage {
     meters.stages.enter(before);
   }
 
-  /** Reads entries that are no longer in memory. After `halt` it does nothing, so that the log may be closed. */
+  /** Reads entries that are no longer in memory. Does nothing after `halt`, when the log may be closed. */
   fetch({ fetch, from, to, maxBytes }: LogFetch): void {
     if (this.#isHalted) return;
     const { log, post, failed } = this.#parts;

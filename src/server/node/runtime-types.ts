@@ -16,7 +16,7 @@ import type { Scheduler } from '../scheduling/scheduler.ts';
 /** All that a runtime tells its node. `RunningNode.#onRuntimeEvent` handles each. */
 export type RuntimeEvent =
   | LoopChange
-  /** The state is consistent and may be measured. Reported at most every 100 ms (loop/event-driver.ts). */
+  /** A turn has ended, so the node may run its time-based checks. Reported at most every 100 ms. */
   | { readonly type: 'sample' }
   /** The runtime serves no requests until a write to its log has completed. */
   | { readonly type: 'stalled' }

@@ -6,7 +6,7 @@
  * Before `retire` and `bootstrap` the node asks its peers, and rejects if they show a working majority.
  *
  * The other survivors need no further step. Like every old node, they learn of the recovered cluster from the
- * response to a join request (cluster/member-search.ts), and move their data to `lost/`. Unlike the others, they are
+ * response to a join request (member-search.ts), and move their data to `lost/`. Unlike the others, they are
  * invited.
  */
 
