@@ -402,4 +402,11 @@ export const REGRESSIONS: readonly Regression[] = [
     kinds: ['outages'],
     found: 'a jump of the monotonic clock raised the lower bound for the time of day',
   },
+  {
+    seed: 2,
+    minutes: 0.5,
+    load: 'light',
+    kinds: ['outages'],
+    found: "a node dropped its request for a peer's clock, because the new link did not count yet",
+  },
 ];

@@ -32,6 +32,7 @@ export class PeerTable {
 
   add(name: string, { peer, client }: PeerConnection): void {
     this.#connected.set(name, { peer, client });
+    this.linked.set(peer, client);
     this.rememberClients([{ id: name, address: client }]);
   }
 

@@ -21,7 +21,7 @@ export const LEVELS: readonly Mutant[] = [
     file: 'src/server/loop/writes/applier.ts',
     find: 'const batch = batchOf(entry);',
     replace:
-      "const batch = { ...batchOf(entry), ...(this.#deps.peers.featureLevel() > 3 && { rules: '0.4' }) };",
+      "const batch = { ...batchOf(entry), ...(this.#deps.peers.members.level > 3 && { rules: '0.4' }) };",
     detector: violates('queue', 'each entry is applied by its own rules'),
   },
   {

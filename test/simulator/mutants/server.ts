@@ -429,7 +429,7 @@ export const SERVER: readonly Mutant[] = [
     effect: 'An idle leader asks for its next turn at once, and uses a whole core.',
     file: 'src/server/loop/node-loop.ts',
     find: 'return isBusy ? now : Math.max(now, Math.min(this.timers.nextAt, scheduler.nextAt));',
-    replace: 'return isBusy || this.#view.isLeader ? now : Math.max(now, this.timers.nextAt);',
+    replace: 'return isBusy || this.view.isLeader ? now : Math.max(now, this.timers.nextAt);',
     detector: { simulator: { load: 'light' } },
   },
   {
