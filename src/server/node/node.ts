@@ -47,6 +47,7 @@ import type { RecoveryRequest } from '../recovery/steps.ts';
 import { describeRetirement, Survivor } from '../recovery/survivor.ts';
 import { AsyncWorkMeter } from '../scheduling/async-work-meter.ts';
 import { notReadyRejection, rejectionForPhase } from '../status/phases.ts';
+import { readyStateOf } from '../status/readiness.ts';
 import { RestartReadinessChecker } from '../status/restart-readiness-checker.ts';
 import { type ClientProtocols, createClientProtocols } from './client-protocols.ts';
 import { type ClientServices, createClientServices } from './client-services.ts';
@@ -561,17 +562,23 @@ export class RunningNode {
         return this.#failovers?.observe(runtime);
       case 'sample':
         this.#recentEvents.sample(runtime);
+        this.#deleteRedundantData(runtime, directory);
         return this.#failovers?.observe(runtime);
       case 'readiness':
         this.#protocols.etcd.onReadinessChanged(change.state);
-        if (change.state !== 'ready') return;
-        if (directory.hasRedundantData) directory.deleteLostData().catch(this.#fail);
-        if (this.#isReady) return;
+        this.#deleteRedundantData(runtime, directory);
+        if (change.state !== 'ready' || this.#isReady) return;
         this.#isReady = true;
         peers.updateLevelAndZones();
         this.#recentEvents.logReady(runtime.loop.view);
         return this.#ready.resolve();
     }
+  }
+
+  /** A directory in `lost/` can become redundant at any time. Only a ready node has all its writes. */
+  #deleteRedundantData(runtime: NodeRuntime, directory: NodeDirectory): void {
+    if (!directory.hasRedundantData || readyStateOf(runtime) !== 'ready') return;
+    directory.deleteLostData().catch(this.#fail);
   }
 
   /** Changes the members or the placement through the leader. See `LeaderRequests.changeMembers`. */

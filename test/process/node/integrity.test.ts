@@ -1,5 +1,6 @@
 /** @module-tag long */
-import { open, readdir, readFile } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { open, readdir, readFile, rename } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 
@@ -141,4 +142,22 @@ test('a node recovers that has a wrong state and is an older copy at the same ti
   });
   // Without writes, because a follower applies each write slightly later than its client gets the response.
   await until('the right state', () => node.status().digest === leader.status().digest);
+});
+
+test('a ready node deletes its former data once that proves to be redundant', async () => {
+  await using nodes = await Nodes.start();
+  const { id } = nodes.all.find((node) => node.status().role !== 'leader') ?? expect.unreachable();
+  const { dataDir } = nodes.plan.nodes.find((node) => node.id === id) ?? expect.unreachable();
+  const lost = path.join(dataDir, 'lost');
+  const identity = path.join(lost, 'quorate.identity');
+  await nodes.all.find((node) => node.id === id)?.stop();
+  await rename(dataDir, `${dataDir}.former`);
+  await (await nodes.start(id)).stop();
+  await rename(`${dataDir}.former`, lost);
+  await rename(identity, `${dataDir}.identity`);
+  const node = await nodes.start(id);
+  expect(node.status().retainedDirectories).toMatchObject([{ path: lost }]);
+
+  await rename(`${dataDir}.identity`, identity);
+  await until('the directory is deleted', () => !existsSync(lost));
 });

@@ -100,6 +100,31 @@ test('a failed log write fails the node, and its entries never count as durable'
   expect(raft.status().durableIndex).toBe(0);
 });
 
+test.for([
+  { when: 'while it runs', isHalted: false },
+  { when: 'after it has halted', isHalted: true },
+])(
+  'a stalled runtime serves again only if its write completes while it runs: $when',
+  async ({ isHalted }) => {
+    const disk = instantDisk();
+    const node = await SingleNode.open(VOTERS, disk);
+    const { runtime } = node;
+    const write = disk.engine.write.bind(disk.engine);
+    const released = Promise.withResolvers<void>();
+    disk.engine.write = (batch, done) => void released.promise.then(() => write(batch, done));
+    while (runtime.isServing) {
+      receiveLog(node, [NOOP], 1);
+      await node.run(100);
+    }
+    expect(runtime.stallReason).toContain('has been stalled');
+
+    if (isHalted) node.halt();
+    released.resolve();
+    await node.run(10);
+    expect(runtime.isServing).toBe(!isHalted);
+  },
+);
+
 test('a state that was marked as wrong stays quarantined after a restart', async () => {
   const disk = instantDisk();
   const before = await SingleNode.open(VOTERS, disk);
