@@ -10,7 +10,7 @@ import type { LeaderTasks } from './members/leader-requests.ts';
 import type { RelayDeps } from './relay.ts';
 
 /** The runtime, as its peers use it. */
-export interface PeerRuntime extends ActiveRuntime {
+interface PeerRuntime extends ActiveRuntime {
   readonly snapshots: Snapshots;
   onLogRegressed(proof: string): void;
   onStateDiverged(index: LogIndex, majority: readonly MemberId[]): void;

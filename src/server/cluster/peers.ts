@@ -62,7 +62,6 @@ export class Peers implements PeerEffects {
     const { clock, levels = FEATURE_LEVELS } = host;
     const { identity } = directory;
     const self = memberId(settings.id, identity.incarnation);
-    const send = this.sendNow;
     const newId = (): string => Buffer.from(host.randomBytes(16)).toString('hex');
     this.node = node;
     this.#identity = identity;
@@ -87,14 +86,14 @@ export class Peers implements PeerEffects {
     for (const [id, client] of table.lastClients) {
       if (members.hasName(id)) node.consoleOrigins.addMember(id, client);
     }
-    const messaging = { ...admin, clock, send, newRequestId: newId };
+    const messaging = { ...admin, clock, send: this.sendNow, newRequestId: newId };
     this.leaderRequests = new LeaderRequests({
       ...messaging,
       current,
       begin: (change) => members.change(change, current.serving),
     });
     this.relay = new Relay({ ...messaging, linked });
-    this.clocks = new VoterClocks({ self, clock, wallNow: host.wallNow ?? (() => 0), send });
+    this.clocks = new VoterClocks({ self, clock, wallNow: host.wallNow ?? (() => 0), send: this.sendNow });
     const options = { ...linkOptions(settings, identity, host), ...members.known };
     // A retired node keeps no link. So the others miss it, and it only exchanges join requests with them.
     const retired = identity.retired === null ? {} : { peers: [], members: new Map() };
@@ -118,7 +117,7 @@ export class Peers implements PeerEffects {
       linked,
       remembered: directory.peerWriteCounts,
       save: (remembered) => directory.savePeerWriteCounts(remembered),
-      send,
+      send: this.sendNow,
       onOlderCopy: (by, writes) =>
         current.running?.onLogRegressed(
           `${nodeNameOf(by)} previously observed ${writes} log writes on this node, more than the log now contains`,

@@ -27,9 +27,6 @@ export interface CurrentRuntime<Runtime = ActiveRuntime> {
 }
 
 /** Returns the newest cluster time that the node knows. Heartbeats carry a newer one than the log. */
-export function knownClusterTimeOf({
-  raft,
-  machine,
-}: Record<'raft' | 'machine', { clusterTimeMs: Millis }>): Millis {
-  return Math.max(raft.clusterTimeMs, machine.clusterTimeMs);
+export function knownClusterTimeOf(runtime: Record<'raft' | 'machine', { clusterTimeMs: Millis }>): Millis {
+  return Math.max(runtime.raft.clusterTimeMs, runtime.machine.clusterTimeMs);
 }

@@ -102,11 +102,10 @@ export class RuntimeLoader {
 
   /** Queues `work` behind earlier tasks. Tasks must not overlap, because they may write the identity file. */
   #enqueue(work: () => Promise<void>): void {
-    this.#working = this.#working.then(work).catch(this.#reportFailure);
+    const fail = (error: unknown): void =>
+      this.#parts.report({ type: 'failed', error: asQuorateError(error) });
+    this.#working = this.#working.then(work).catch(fail);
   }
-
-  readonly #reportFailure = (error: unknown): void =>
-    this.#parts.report({ type: 'failed', error: asQuorateError(error) });
 
   /**
    * This is a method of its own so that no closure of the installation refers to `old`. Such a reference

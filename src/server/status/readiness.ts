@@ -149,7 +149,7 @@ function lagReason(status: Readiness, maxLagMs: number | null): string | null {
  *
  * A and B keep their votes throughout, so a change of members does not take them out of a load balancer.
  */
-export function isCommittedVoter(raft: Pick<Raft, 'status' | 'membershipAt'>): boolean {
+function isCommittedVoter(raft: Pick<Raft, 'status' | 'membershipAt'>): boolean {
   const { id, membership, commitIndex } = raft.status();
   const { voters, outgoing } = raft.membershipAt(commitIndex).membership;
   const isSettled = voters.includes(id) && (outgoing.length === 0 || outgoing.includes(id));
@@ -160,7 +160,7 @@ export function isCommittedVoter(raft: Pick<Raft, 'status' | 'membershipAt'>): b
  * Whether this node is a committed member that need not vote: there is a placement, or it awaits a promotion.
  * False while it replaces a voter with its name, for the reason above, and once its removal has begun.
  */
-export function isReplicaEligible(raft: Pick<Raft, 'status' | 'membershipAt'>): boolean {
+function isReplicaEligible(raft: Pick<Raft, 'status' | 'membershipAt'>): boolean {
   const { id, membership: latest, commitIndex } = raft.status();
   const { membership } = raft.membershipAt(commitIndex);
   if (!canRemainNonVoter(membership, id) || ![...latest.voters, ...latest.learners].includes(id)) {
