@@ -116,18 +116,25 @@ test('when the first zone is partitioned, the second leads and offers it nothing
   expect(cluster.leaderZone).toBe('a');
 });
 
-test('a new leader offers nothing to a preferred voter that is connected but cannot write', async () => {
-  const cluster = await PlacedCluster.start('aabbc', 'a=2,b=2,c=1', 'a,b');
-  const [leader] = cluster.leaders;
-  cluster.stallDisk(leader === cluster.node('n1') ? 'n2' : 'n1');
-  await cluster.put([{ key: 'missed', value: Buffer.from('x') }]);
-  leader?.crash('kill');
-  await cluster.run(3_000);
-  expect(cluster.leaderZone).toBe('b');
-  // n5 in zone c may win the election, and must then transfer leadership to zone b.
-  expect([...cluster.transferSources].filter((source) => source !== 'n5')).toEqual([]);
-  expect([...cluster.transfers.values()].filter((target) => ['n1', 'n2'].includes(target))).toEqual([]);
-});
+test.for([
+  { layout: 'aabbc', voters: 'a=2,b=2,c=1' },
+  // Here the new leader is certain to be in zone b, so that only zone a is preferred to its own.
+  { layout: 'aabbb', voters: 'a=2,b=3' },
+])(
+  'a new leader offers nothing to a preferred voter that is connected but cannot write: $voters',
+  async ({ layout, voters }) => {
+    const cluster = await PlacedCluster.start(layout, voters, 'a,b');
+    const [leader] = cluster.leaders;
+    cluster.stallDisk(leader === cluster.node('n1') ? 'n2' : 'n1');
+    await cluster.put([{ key: 'missed', value: Buffer.from('x') }]);
+    leader?.crash('kill');
+    await cluster.run(3_000);
+    expect(cluster.leaderZone).toBe('b');
+    // n5 in zone c may win the election, and must then transfer leadership to zone b.
+    expect([...cluster.transferSources].filter((source) => source !== 'n5')).toEqual([]);
+    expect([...cluster.transfers.values()].filter((target) => ['n1', 'n2'].includes(target))).toEqual([]);
+  },
+);
 
 test.for(['crashes', 'stalls', 'is partitioned'] as const)(
   'a spare replaces a voter that %s for 2 s in every 5',
