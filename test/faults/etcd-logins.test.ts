@@ -15,6 +15,7 @@ import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { EtcdClient } from '../etcd/support/client.ts';
 import { quorate } from '../process/cli/cli-process.ts';
 import { type Cluster, startCluster } from '../support/cluster.ts';
+import { proxyOnLocalhost } from '../support/etcd/localhost-proxy.ts';
 import { buildGoProgram } from '../support/programs/go-programs.ts';
 
 /** As in the two programs. It is two lifetimes of a token. */
@@ -35,7 +36,7 @@ test('leases, locks and watches with a login outlast auth enable, restarts and t
   await access(cluster, 'password root', PASSWORD);
   await access(cluster, 'apply -', 'auth off\nuser app readwrite /*\nuser client all');
   await access(cluster, 'password app', PASSWORD);
-  const root = connect(cluster, 'root', PASSWORD);
+  const root = await connect(cluster, 'root', PASSWORD);
   const users = await startClients(cluster, PASSWORD);
   const { kvs: held } = await root.getAll().prefix('/l').exec();
   expect(held).toHaveLength(6);
@@ -100,20 +101,22 @@ function run(program: string, args: readonly string[]): readonly string[] {
 async function runJavaScript(cluster: Cluster, password: string): Promise<readonly string[]> {
   const lines = ['ready'];
   if (password !== '') {
-    const client = connect(cluster, 'app', password);
+    const client = await connect(cluster, 'app', password);
     const lease = client.lease(LEASE_SECONDS).on('lost', () => lines.push('lost'));
     await lease.put('/leases/javascript').value('');
     await client.lock('/locks/javascript').ttl(LEASE_SECONDS).acquire();
   }
   // Only the stream of the watch uses the token of this client.
-  const watcher = await connect(cluster, 'app', password).watch().key('/quiet').create();
+  const watcher = await (await connect(cluster, 'app', password)).watch().key('/quiet').create();
   watcher.on('put', ({ value }) => lines.push(`event ${value.toString()}`));
   watcher.on('error', ({ message }) => lines.push(`ended ${message}`));
   return lines;
 }
 
-function connect(cluster: Cluster, username: string, password: string): EtcdClient {
-  const client = new EtcdClient(cluster.nodes, {
+async function connect(cluster: Cluster, username: string, password: string): Promise<EtcdClient> {
+  const hosts = await Promise.all(cluster.nodes.map(({ client }) => proxyOnLocalhost(client)));
+  for (const { proxy } of hosts) onTestFinished(() => proxy.close());
+  const client = new EtcdClient(hosts, {
     credentials: { rootCertificate: readFileSync(caFileOf(cluster)) },
     ...(password === '' ? {} : { auth: { username, password } }),
   });

@@ -4,7 +4,7 @@ import type { LocalNode } from '../../support/cluster.ts';
 
 /** The npm package `etcd3` as a client of these nodes. */
 export class EtcdClient extends Etcd3 implements Disposable {
-  constructor(nodes: readonly LocalNode[], options: Omit<IOptions, 'hosts'> = {}) {
+  constructor(nodes: readonly Pick<LocalNode, 'client'>[], options: Omit<IOptions, 'hosts'> = {}) {
     super({ ...options, hosts: nodes.map(({ client }) => client) });
   }
 

@@ -3,14 +3,16 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { Etcd3 } from 'etcd3';
 
+import { proxyOnLocalhost } from '../../../../support/etcd/localhost-proxy.ts';
 import { check, done, Program, send } from './program.ts';
 
 const KEY = 'etcd/etcd3';
 
 const program = new Program();
 const { nodes, login } = program.settings;
+const hosts = await Promise.all(nodes.map((node) => proxyOnLocalhost(node.client)));
 const client = new Etcd3({
-  hosts: nodes.map((node) => `https://${node.client}`),
+  hosts: hosts.map((host) => `https://${host.client}`),
   credentials: { rootCertificate: readFileSync(path.join(login.tls, 'ca.crt')) },
   auth: { username: login.user ?? '', password: login.password ?? '' },
   defaultCallOptions: () => ({ deadline: Date.now() + 5_000 }),
