@@ -409,4 +409,11 @@ export const REGRESSIONS: readonly Regression[] = [
     kinds: ['outages'],
     found: "a node dropped its request for a peer's clock, because the new link did not count yet",
   },
+  {
+    seed: 15_600_185,
+    minutes: 0.5,
+    load: 'light',
+    found:
+      'the check expected a retired node to return, although a restore had replaced the node that it awaits',
+  },
 ];

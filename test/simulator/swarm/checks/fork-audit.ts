@@ -4,8 +4,8 @@
  * - A leader and a node of another history do not both go on if one is a member of the other's cluster. One
  *   stops.
  * - A stopped node and the leader that lists it both raise the alarm.
- * - After the operator has emptied the stopped nodes, a majority of one history elects a leader, and all its
- *   members catch up.
+ * - After the operator has emptied the stopped nodes, and has done what retired ones advise, a majority of
+ *   one history elects a leader, and all its members catch up.
  */
 
 import type { MemberId, RaftStatus } from '../../../../src/raft/index.ts';
@@ -70,6 +70,7 @@ export class ForkAudit {
   async wipeForkedNodesAndWait(kernel: Kernel, empty: (node: SimulatedNode) => void): Promise<void> {
     for (let emptied = 0; ;) {
       await kernel.run(kernel.now() + POLL_MS);
+      if (this.#isRepairing) this.#removeRestoredInitialMembers();
       const isSettled = this.#sinceMs.size === 0;
       const stopped = this.#nodes.filter(({ isForked }) => isForked);
       if (this.#isRepairing ? stopped.length > 0 : isSettled) {
@@ -88,6 +89,23 @@ export class ForkAudit {
       } else if (isSettled) {
         return;
       }
+    }
+  }
+
+  /**
+   * A retired node waits until the node that the recovery has chosen responds or is removed. If a restore has
+   * replaced that node's directory with one of another cluster, it never responds.
+   */
+  #removeRestoredInitialMembers(): void {
+    for (const { disk } of this.#nodes) {
+      const { retired, genesis } = disk.identity ?? {};
+      const awaited = retired?.kind === 'survivor' ? retired.initialMember?.id : undefined;
+      const chosen = this.#nodes.find(({ id }) => awaited !== undefined && id === nodeNameOf(awaited));
+      const clusterId = chosen?.disk.identity?.genesis?.clusterId ?? genesis?.clusterId;
+      if (chosen === undefined || chosen.member === awaited || clusterId === genesis?.clusterId) continue;
+      this.#nodes
+        .find((node) => node.isLeader && node.disk.identity?.genesis?.clusterId === genesis?.clusterId)
+        ?.changeMembers({ type: 'remove', id: chosen.id });
     }
   }
 
