@@ -117,7 +117,7 @@ test('without the lock in time nothing runs, and a command that cannot be starte
     const lock = await db.lock('jobs');
     const late = await quorate(['lock', 'jobs', '--timeout', '2s', ...at, ...node(SAYS_WHAT_IT_IS)]);
     expect(late).toMatchObject({ code: 5, out: '', err: expect.stringContaining('error[TIMEOUT]') });
-    expect(late.err).toContain("hint: quorate locks --name 'jobs' shows the holder\n");
+    expect(late.err).toContain('hint: quorate locks --name jobs shows the holder\n');
     for (const command of ['no-such-command', '/etc/passwd/foo', '']) {
       const unknown = await quorate(['lock', 'other', ...at, '--', command]);
       const said = expect.stringMatching(/^error\[INVALID_ARGUMENT\]: failed to run the command: .*\n$/u);

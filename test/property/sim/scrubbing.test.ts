@@ -52,6 +52,10 @@ describe.each([1, 2].slice(0, runs(2)))('seed %i', (seed) => {
       const [node] = cluster.nodes;
       if (node === undefined) throw new Error('there are three');
       const { term } = node;
+      // Begin after a snapshot and a whole check, or the next snapshot could delete the file before it is read.
+      const snapshotIndex = node.running?.status().snapshotIndex;
+      await until(cluster, REPLACED_WITHIN_MS, () => node.running?.status().snapshotIndex !== snapshotIndex);
+      await until(cluster, FOUND_WITHIN_MS, () => node.running?.status().integrity.scrubbedMsAgo === 0);
       expect(corrupt(node), cluster.recentTrace).toEqual([]);
       expect(node.disk.corruption(corruption)).toBe(true);
       await until(cluster, FOUND_WITHIN_MS, () => corrupt(node).length > 0);
