@@ -56,7 +56,7 @@ test('that bundle contains no code of a node or of the other commands', async ()
     .filter((line) => line.startsWith('// dist/'));
   const dirs = sources.flatMap((source) => /dist\/((?:cli\/|server\/)?[^/]+)\//u.exec(source)?.[1] ?? []);
   const needed =
-    /^(?:admin|base|cli|cli\/(?:cluster|command|data|fence|keys|lease|session|terminal|txn|watch)|client|ops|server|server\/runtime|wire)$/u;
+    /^(?:admin|base|cli|cli\/(?:cluster|command|data|fence|keys|lease|session|terminal|txn|watch)|client|ops|server|server\/host|wire)$/u;
   expect(dirs).toContain('client');
   expect(dirs.filter((dir) => !needed.test(dir))).toEqual([]);
 });
