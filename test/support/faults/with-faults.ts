@@ -82,7 +82,8 @@ function peersAsSeenBy(own: string, ids: readonly string[], network: PeerNetwork
 /** The certificates also contain the nodes' real addresses, because some connections bypass the proxies. */
 async function certify(dir: string, nodes: readonly NodeAddress[], network: PeerNetwork): Promise<void> {
   const addresses = nodes.flatMap(({ id, client }) => [client, network.addressFor(CLIENTS, id)]);
-  const authority = new TestAuthority(addresses.map((address) => address.replace(/:.*/u, '')));
+  const hosts = addresses.map((address) => address.replace(/:.*/u, ''));
+  const authority = new TestAuthority(['localhost', ...hosts]);
   for (const { id } of nodes) await writeKeys(path.join(dir, id), authority.keys(id));
   for (const name of [CLIENT, 'root']) await writeKeys(path.join(dir, name), authority.keys(name, 'client'));
 }
