@@ -6,6 +6,7 @@
  *   node scripts/bench/profile.ts W3 --seconds 5 --out /tmp/profiles
  *
  * `--out` keeps the profiles. Chrome's developer tools and speedscope show them as flame graphs.
+ * `--volumes`, `--peer-listen` and `--peer-host` are those of `npm run bench`.
  */
 import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -15,6 +16,7 @@ import { parseArgs } from 'node:util';
 
 import { figure, table } from '../../test/support/trials/figures.ts';
 import { THIS_CHECKOUT } from './checkout.ts';
+import { HOST_OPTIONS, hostsOf } from './contenders/hosts.ts';
 import { quorateIn } from './contenders/list.ts';
 import { startQuorate } from './contenders/quorate.ts';
 import { generate, LOAD } from './generator.ts';
@@ -39,12 +41,14 @@ const { values: flags, positionals } = parseArgs({
     seconds: { type: 'string', default: '5' },
     top: { type: 'string', default: '30' },
     out: { type: 'string' },
+    ...HOST_OPTIONS,
   },
 });
 const workload = WORKLOADS.find((each) => each.name === (positionals[0] ?? 'W3'));
 if (workload?.order === undefined) throw new Error(`unknown steady workload: ${positionals[0]}`);
 
-const quorate = quorateIn(THIS_CHECKOUT, 'this tree');
+const hosts = hostsOf(flags);
+const quorate = quorateIn(THIS_CHECKOUT, 'this tree', hosts);
 
 const clientDirectory = await mkdtemp(path.join(tmpdir(), 'quorate-profile-'));
 /** Uses the separate modules instead of the bundle, so that the profile contains their names. */
@@ -52,6 +56,7 @@ const main = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url));
 const cluster = await startQuorate({
   env: { NODE_OPTIONS: '--inspect=127.0.0.1:0' },
   main,
+  hosts,
   isSecured: workload.plain !== undefined,
 });
 try {

@@ -11,6 +11,7 @@ import { describeEtcd, newestEtcd } from '../../test/support/programs/newest-etc
 import { commandLineOf, commitOf, THIS_CHECKOUT } from './checkout.ts';
 import type { Contender } from './contenders/contract.ts';
 import { etcdGenerator } from './contenders/etcd.ts';
+import { HOST_HELP, HOST_OPTIONS, hostsOf } from './contenders/hosts.ts';
 import { etcdContender, quorateIn } from './contenders/list.ts';
 import { measure } from './measure.ts';
 import { publish, RESULTS_FILE } from './publish.ts';
@@ -39,6 +40,7 @@ const HELP = `npm run bench -- [options]
   --baseline CHECKOUT  adds another built checkout of Quorate as a contender
   --baseline-name TEXT what the report calls that checkout: its commit
   --etcd PROGRAM       measures this etcd instead of the newest one of Debian
+${HOST_HELP}
   --workloads LIST     those with * below; or all
   --repeats N          3; throughput is measured in ${ROUNDS_PER_REPEAT} rounds for each
   --seconds S          measurement duration: 3; a turn of a throughput workload lasts at most 1
@@ -59,6 +61,7 @@ const { values: flags } = parseArgs({
     baseline: { type: 'string' },
     'baseline-name': { type: 'string' },
     etcd: { type: 'string' },
+    ...HOST_OPTIONS,
     workloads: { type: 'string', default: DEFAULT_WORKLOADS.map((each) => each.name).join(',') },
     repeats: { type: 'string', default: '3' },
     seconds: { type: 'string', default: '3' },
@@ -80,6 +83,7 @@ if (flags.publish && flags.baseline !== undefined) {
   throw new Error('the published page has no column for --baseline');
 }
 
+const hosts = hostsOf(flags);
 const jsonFile = flags.json ?? (flags.publish ? RESULTS_FILE : undefined);
 // Read first, because the run may overwrite this file.
 const kept = flags.rest === undefined ? undefined : await readRun(flags.rest);
@@ -221,12 +225,12 @@ async function chooseContenders(): Promise<NamedContender[]> {
     throw new Error(`${checkout} is not built; run npm run build there`);
   }
   const about = `Quorate at ${flags['baseline-name'] ?? (await commitOf(checkout))}, with its SDK`;
-  return chosen.toSpliced(1, 0, { name: 'baseline', contender: quorateIn(checkout, about) });
+  return chosen.toSpliced(1, 0, { name: 'baseline', contender: quorateIn(checkout, about, hosts) });
 }
 
 async function contenderNamed(name: string) {
-  if (name === 'quorate') return quorateIn(THIS_CHECKOUT, 'Quorate, with its SDK');
-  if (name === 'etcd') return etcdContender(await chooseEtcd());
+  if (name === 'quorate') return quorateIn(THIS_CHECKOUT, 'Quorate, with its SDK', hosts);
+  if (name === 'etcd') return etcdContender(await chooseEtcd(), hosts);
   throw new Error(`no contender ${name}; there are quorate and etcd`);
 }
 

@@ -23,7 +23,7 @@ const TIMEOUT_MS = 30_000;
 
 /** Creates a subdirectory of `dir` for each node, for `root` and for `USER`. */
 export async function issueCertificates(dir: string, nodes: readonly Place[]): Promise<void> {
-  const peers = nodes.map(({ id, ports }) => `${id}=127.0.0.1:${ports[1]}`).join(',');
+  const peers = nodes.map(({ id, peer }) => `${id}=${peer.advertised}`).join(',');
   const args = ['certs', `--dir=${dir}`, `--peers=${peers}`, `--clients=${USER}`];
   await run(process.execPath, [commandLineOf(THIS_CHECKOUT), ...args], { timeoutMs: TIMEOUT_MS });
 }

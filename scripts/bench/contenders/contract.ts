@@ -79,6 +79,8 @@ export interface Place {
   readonly dataDir: string;
   /** The directory with the server's certificates, if the cluster is secured. */
   readonly tlsDir: string;
-  /** Free ports, as many as requested. */
+  /** Free ports, as many as requested. The first is for clients, and the second for peers. */
   readonly ports: readonly number[];
+  /** The `HOST:PORT` on which the server listens for peers, and the one at which they reach it. */
+  readonly peer: { readonly listen: string; readonly advertised: string };
 }

@@ -7,6 +7,7 @@ import { buildGoProgram } from '../../../test/support/programs/go-programs.ts';
 import { newestEtcdctl } from '../../../test/support/programs/newest-etcd.ts';
 import { PERMITTED_PREFIX, tlsFilesIn, USER } from './certificates.ts';
 import type { Backups, Instance, Place, StartOptions } from './contract.ts';
+import type { Hosts } from './hosts.ts';
 import { COMMAND_TIMEOUT_MS, launchServers, type Servers } from './servers.ts';
 
 const SOURCE = fileURLToPath(new URL('../drivers/etcd-load.go', import.meta.url));
@@ -29,10 +30,11 @@ export async function etcdGenerator(): Promise<readonly string[]> {
 export async function startEtcd(
   program: string,
   nodes: number,
+  hosts: Hosts,
   { canDelayFsync = false, hasQuorateTimeouts = false, isSecured = false }: Partial<StartOptions> = {},
 ): Promise<Instance> {
   const etcdctl = await newestEtcdctl().catch(() => 'etcdctl');
-  const layout = { servers: nodes, portsEach: isSecured ? 3 : 2, canDelayFsync, isSecured };
+  const layout = { servers: nodes, portsEach: isSecured ? 3 : 2, hosts, canDelayFsync, isSecured };
   const cluster = await launchServers(layout, (place, all) => {
     const flags = {
       ...flagsOf(place, all, isSecured ? 'https' : 'http'),
@@ -86,16 +88,16 @@ export async function startEtcd(
   };
 }
 
-function flagsOf({ id, dataDir, ports }: Place, all: readonly Place[], scheme: 'http' | 'https') {
-  const [client, peer] = ports.map((port) => `${scheme}://127.0.0.1:${port}`);
+function flagsOf({ id, dataDir, ports, peer }: Place, all: readonly Place[], scheme: 'http' | 'https') {
+  const client = `${scheme}://127.0.0.1:${ports[0]}`;
   return {
     name: id,
     'data-dir': dataDir,
     'listen-client-urls': client,
     'advertise-client-urls': client,
-    'listen-peer-urls': peer,
-    'initial-advertise-peer-urls': peer,
-    'initial-cluster': all.map((each) => `${each.id}=${scheme}://127.0.0.1:${each.ports[1]}`).join(','),
+    'listen-peer-urls': `${scheme}://${peer.listen}`,
+    'initial-advertise-peer-urls': `${scheme}://${peer.advertised}`,
+    'initial-cluster': all.map((each) => `${each.id}=${scheme}://${each.peer.advertised}`).join(','),
     'log-level': 'error',
   };
 }
@@ -146,7 +148,7 @@ function rootClient(etcdctl: string, tls: string) {
  */
 async function replaceMember(cluster: Servers, erased: { id: string }) {
   const server = cluster.server(erased);
-  const peerURLs = [`http://127.0.0.1:${server.ports[1]}`];
+  const peerURLs = [`http://${server.peer.advertised}`];
   const others = cluster.servers.filter((each) => each !== server);
   await waitFor(
     `a new member in place of ${server.id}`,
@@ -197,7 +199,7 @@ function backupsOf(etcdctl: string, cluster: Servers): Backups {
     save: (server, file) =>
       snapshot('save', file, `--endpoints=127.0.0.1:${cluster.server(server).ports[0]}`),
     restore(server, file) {
-      const peer = `http://127.0.0.1:${cluster.server(server).ports[1]}`;
+      const peer = `http://${cluster.server(server).peer.advertised}`;
       return snapshot(
         'restore',
         file,

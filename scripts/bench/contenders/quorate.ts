@@ -11,6 +11,7 @@ import { waitFor } from '../../../test/support/harness/wait-for.ts';
 import { commandLineOf, sdkOf, THIS_CHECKOUT } from '../checkout.ts';
 import { httpsStatus, PERMITTED_PREFIX, readTlsFiles, USER } from './certificates.ts';
 import type { Backups, Instance, Place } from './contract.ts';
+import { type Hosts, ONE_HOST } from './hosts.ts';
 import { COMMAND_TIMEOUT_MS, launchServers, type Servers } from './servers.ts';
 
 export interface QuorateInstance extends Instance {
@@ -23,6 +24,7 @@ export interface QuorateInstance extends Instance {
 
 export interface Options {
   readonly nodes?: number;
+  readonly hosts?: Hosts;
   /** A built checkout. The default is this tree. */
   readonly checkout?: string;
   /** The program to run instead of the checkout's command line. */
@@ -39,13 +41,14 @@ const RESPONSE_TIMEOUT_MS = 1_000;
 
 export async function startQuorate({
   nodes = 3,
+  hosts = ONE_HOST,
   checkout = THIS_CHECKOUT,
   main = commandLineOf(checkout),
   env,
   isSecured = false,
   canDelayFsync = false,
 }: Options = {}): Promise<QuorateInstance> {
-  const layout = { servers: nodes, portsEach: 2, canDelayFsync, isSecured };
+  const layout = { servers: nodes, portsEach: 2, hosts, canDelayFsync, isSecured };
   const cluster = await launchServers(layout, (place, all) => ({
     program: process.execPath,
     args: [main, 'start', ...flagsOf(place, all, isSecured)],
@@ -100,12 +103,13 @@ export async function startQuorate({
   };
 }
 
-function flagsOf({ id, dataDir, tlsDir, ports }: Place, all: readonly Place[], isSecured: boolean) {
+function flagsOf({ id, dataDir, tlsDir, ports, peer }: Place, all: readonly Place[], isSecured: boolean) {
   const flags = {
     id,
     data: dataDir,
     cluster: 'bench',
-    peers: all.map((each) => `${each.id}=127.0.0.1:${each.ports[1]}`).join(','),
+    peers: all.map((each) => `${each.id}=${each.peer.advertised}`).join(','),
+    peer: peer.listen,
     client: `127.0.0.1:${ports[0]}`,
     'log-level': 'warn',
   };
@@ -128,7 +132,7 @@ function backupsOf(main: string, cluster: Servers): Backups {
     save: (server, file) =>
       snapshot('save', file, `--endpoints=127.0.0.1:${cluster.server(server).ports[0]}`),
     restore(server, file) {
-      const peers = `${server.id}=127.0.0.1:${cluster.server(server).ports[1]}`;
+      const peers = `${server.id}=${cluster.server(server).peer.advertised}`;
       return snapshot(
         'restore',
         file,

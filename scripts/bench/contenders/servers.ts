@@ -8,10 +8,12 @@ import { type Command, SupervisedProcess } from '../../../test/support/harness/s
 import { issueCertificates } from './certificates.ts';
 import type { Place } from './contract.ts';
 import { withFsyncDelay } from './delay-fsync.ts';
+import type { Hosts } from './hosts.ts';
 
 export interface Layout {
   readonly servers: number;
   readonly portsEach: number;
+  readonly hosts: Hosts;
   readonly canDelayFsync?: boolean;
   readonly isSecured?: boolean;
 }
@@ -34,18 +36,24 @@ export const COMMAND_TIMEOUT_MS = 180_000;
 
 /** Starts the processes without waiting until they are ready. */
 export async function launchServers(
-  { servers: count, portsEach, canDelayFsync = false, isSecured = false }: Layout,
+  { servers: count, portsEach, hosts, canDelayFsync = false, isSecured = false }: Layout,
   commandOf: (place: Place, all: readonly Place[]) => Command | Promise<Command>,
 ): Promise<Servers> {
   const group = await ProcessGroup.create();
   const ports = await freePorts(count * portsEach);
   const certs = path.join(group.dir, 'certs');
-  const places = Array.from({ length: count }, (_, index) => ({
-    id: `n${index + 1}`,
-    dataDir: path.join(group.dir, `n${index + 1}`),
-    tlsDir: path.join(certs, `n${index + 1}`),
-    ports: ports.slice(index * portsEach, (index + 1) * portsEach),
-  }));
+  const dirs = await Promise.all(hosts.volumes.map((volume) => group.createDirectoryIn(volume)));
+  const places = Array.from({ length: count }, (_, index): Place => {
+    const id = `n${index + 1}`;
+    const own = ports.slice(index * portsEach, (index + 1) * portsEach);
+    return {
+      id,
+      dataDir: path.join(dirs[index % dirs.length] ?? group.dir, id),
+      tlsDir: path.join(certs, id),
+      ports: own,
+      peer: { listen: `${hosts.peerListen}:${own[1]}`, advertised: `${hosts.peerHost}:${own[1]}` },
+    };
+  });
   if (isSecured) await issueCertificates(certs, places);
   const servers = await Promise.all(
     places.map(async (place) => {

@@ -24,6 +24,13 @@ export class ProcessGroup {
     return new ProcessGroup(await mkdtemp(path.join(tmpdir(), 'quorate-')));
   }
 
+  /** Creates another temporary directory, such as one on another disk. It is removed with the first. */
+  async createDirectoryIn(parent: string): Promise<string> {
+    const dir = await mkdtemp(path.join(parent, 'quorate-'));
+    this.#leftovers.addDirectory(dir);
+    return dir;
+  }
+
   /** Registers a process that was just spawned. */
   add(child: ChildProcess): void {
     this.#leftovers.addProcess(child.pid);
