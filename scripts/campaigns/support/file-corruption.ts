@@ -9,6 +9,7 @@ import path from 'node:path';
 import type { Entry } from '../../../src/raft/contract/entry.ts';
 import { type LogStore, openDataDirectory } from '../../../src/storage/index.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
+import { usedBytes } from '../../../test/support/wal-files.ts';
 import type { LeftDirectory } from './two-directories.ts';
 
 export interface CorruptionOptions extends LeftDirectory {
@@ -40,7 +41,7 @@ const CORRUPTIONS: readonly Corruption[] = [
   ...Array.from({ length: 6 }, () => ({ name: 'a flipped bit', inflict: flip })),
   {
     name: 'a cut file',
-    inflict: async (file, _, draw) => await truncate(file, draw((await readFile(file)).length + 1)),
+    inflict: async (file, _, draw) => await truncate(file, draw(usedBytes(file, await readFile(file)) + 1)),
   },
   { name: 'a deleted file', inflict: async (file) => await rm(file) },
   { name: 'two swapped files', inflict: swap },
@@ -138,8 +139,9 @@ function readAll(log: LogStore): Promise<readonly Entry[]> {
 
 async function flip(file: string, _: readonly string[], draw: Draw) {
   const bytes = await readFile(file);
-  if (bytes.length === 0) return;
-  const at = draw(bytes.length);
+  const used = usedBytes(file, bytes);
+  if (used === 0) return;
+  const at = draw(used);
   bytes[at] = (bytes[at] ?? 0) ^ (1 << draw(8));
   await writeFile(file, bytes);
 }

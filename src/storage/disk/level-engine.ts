@@ -9,6 +9,7 @@ import { corruptError, directoryLockedError, ioError, pathDeletedError } from '.
 import type { EngineBatch, EngineRecord, KeyValueEngine, OpenEngineOptions } from '../contract/interfaces.ts';
 import type { KeyVersion } from '../level-files/table-file.ts';
 import { retryIfOutOfDescriptors } from './descriptor-retry.ts';
+import { WalPreallocator } from './wal-preallocator.ts';
 
 declare module 'level' {
   interface Level<KDefault, VDefault> {
@@ -86,9 +87,12 @@ export class LevelEngine implements KeyValueEngine {
   constructor(database: Database, location: string) {
     this.#database = database;
     this.#location = location;
-    this.#commit = callbackify((batch: EngineBatch) =>
-      retryIfOutOfDescriptors(() => writeSynced(database, batch), isLogFileOpenFailure),
-    );
+    const preallocator = new WalPreallocator(location);
+    this.#commit = callbackify((batch: EngineBatch) => {
+      const write = (): Promise<void> =>
+        retryIfOutOfDescriptors(() => writeSynced(database, batch), isLogFileOpenFailure);
+      return preallocator.prepare(batch)?.then(write) ?? write();
+    });
     this.#lockFile = openSync(path.join(location, 'LOCK'), 'r');
   }
 

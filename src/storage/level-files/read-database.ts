@@ -7,7 +7,7 @@
 import { corruptError } from '../contract/errors.ts';
 import { FILE_READ_AHEAD_COUNT, readAhead } from '../contract/read-ahead.ts';
 import { ByteCursor, MalformedBytesError } from './byte-cursor.ts';
-import { readLogFile } from './log-file.ts';
+import { readWalFile } from './log-file.ts';
 import { type LiveFiles, readManifest } from './manifest-file.ts';
 import {
   FILTERS_CORRUPT,
@@ -108,7 +108,7 @@ export async function findCorruptionWhileOpen(files: DatabaseFiles): Promise<Fil
   const file = firstLogName(live);
   const content = await files.read(file);
   if (content === null) return { file, offset: 0, what: MISSING };
-  for (const part of readLogFile(content)) {
+  for (const part of readWalFile(content)) {
     if (part.kind === 'corrupt' || (part.kind === 'torn' && part.offset === 0)) {
       return { file, offset: part.offset, what: part.kind === 'torn' ? 'it is truncated' : part.what };
     }
@@ -170,12 +170,16 @@ export async function readWal(files: DatabaseFiles): Promise<Wal> {
   return { files: logs, baseFiles, changes: [...changes.values()], hasCorruptRecord };
 }
 
-/** Returns the files of the write-ahead log, oldest first. */
+/** Returns the names that belong to write-ahead logs, oldest first. */
+export function walFiles(names: readonly string[]): readonly string[] {
+  return names
+    .filter((name) => LOG_NAME.test(name))
+    .toSorted((a, b) => Number.parseInt(a, 10) - Number.parseInt(b, 10));
+}
+
 function liveLogs({ names }: DatabaseFiles, live: LiveFiles): readonly string[] {
   const isLive = createLiveFileFilter(live);
-  return names
-    .filter((name) => LOG_NAME.test(name) && isLive(Number.parseInt(name, 10), 'log'))
-    .toSorted((a, b) => Number.parseInt(a, 10) - Number.parseInt(b, 10));
+  return walFiles(names).filter((name) => isLive(Number.parseInt(name, 10), 'log'));
 }
 
 function liveTables({ names }: DatabaseFiles, live: LiveFiles): readonly string[] {
@@ -324,7 +328,7 @@ class KeyIndexBuilder {
  */
 function* readFileParts(file: string, content: Uint8Array): Generator<TablePart> {
   if (!LOG_NAME.test(file)) return yield* readTable(content);
-  for (const part of readLogFile(content)) {
+  for (const part of readWalFile(content)) {
     if (part.kind === 'corrupt') yield part;
     if (part.kind === 'record') yield parseWriteBatch(part.data, part.offset);
   }

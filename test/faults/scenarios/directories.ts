@@ -1,11 +1,12 @@
 /** Rows 36 to 43, 53 and 54: corruption to the files of one follower while the clients continue. */
-import { cp, open, readdir, rename, rm, stat, truncate } from 'node:fs/promises';
+import { cp, open, readdir, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 
 import { LOCAL_DISK } from '../../../src/storage/disk/local-disk.ts';
 import { FIRST_KEY, LAST_KEY } from '../../../src/storage/log/keys.ts';
 import type { LocalNode } from '../../support/cluster.ts';
 import { waitFor } from '../../support/harness/wait-for.ts';
+import { newestWal, tearLastRecord, usedBytes } from '../../support/wal-files.ts';
 import { processesOf } from './operators.ts';
 import type { Scenario } from './scenario.ts';
 import { E_MS } from './scenario.ts';
@@ -220,19 +221,12 @@ function says({ log }: LocalNode, sentence: string): boolean {
   return log.some((line) => line.includes(sentence));
 }
 
-/** LevelDB's newest log file, with the killed node's last writes. */
-async function newestLog(dataDir: string): Promise<string> {
-  const names = (await readdir(path.join(dataDir, 'log'))).filter((name) => name.endsWith('.log')).toSorted();
-  return path.join(dataDir, 'log', names.at(-1) ?? 'none');
-}
-
 async function tearLog(dataDir: string): Promise<void> {
-  const file = await newestLog(dataDir);
-  await truncate(file, (await stat(file)).size - 20);
+  await tearLastRecord(path.join(dataDir, 'log'));
 }
 
 async function flipInLog(dataDir: string): Promise<void> {
-  await flipHalfWay(await newestLog(dataDir));
+  await flipHalfWay(await newestWal(path.join(dataDir, 'log')));
 }
 
 async function flipInSnapshot(dataDir: string): Promise<void> {
@@ -246,7 +240,7 @@ async function flipInSnapshot(dataDir: string): Promise<void> {
 
 async function flipHalfWay(name: string): Promise<void> {
   const file = await open(name, 'r+');
-  const at = (await file.stat()).size >> 1;
+  const at = usedBytes(name, await file.readFile()) >> 1;
   const { buffer } = await file.read(new Uint8Array(1), 0, 1, at);
   await file.write(Uint8Array.of((buffer[0] ?? 0) ^ 1), 0, 1, at);
   await file.close();

@@ -21,6 +21,7 @@ import { connect } from '../../../src/client/index.ts';
 import { startNode } from '../../../src/server/index.ts';
 import { Leftovers } from '../../support/harness/leftovers.ts';
 import { waitFor } from '../../support/harness/wait-for.ts';
+import { usedBytes } from '../../support/wal-files.ts';
 import { MAIN, quorate } from './cli-process.ts';
 
 const DATA = `--data "node's data"`;
@@ -107,13 +108,16 @@ async function filesIn(dir: string, pattern: RegExp): Promise<string[]> {
 }
 
 async function truncateLog(): Promise<void> {
-  for (const file of await filesIn('log', /\.log$/u)) await truncate(file, (await stat(file)).size - 8_192);
+  for (const file of await filesIn('log', /\.log$/u)) {
+    await truncate(file, usedBytes(file, await readFile(file)) - 8_192);
+  }
 }
 
 async function flipBits(dir: string, pattern: RegExp): Promise<void> {
   for (const file of await filesIn(dir, pattern)) {
     const bytes = await readFile(file);
-    bytes.writeUInt8(bytes.readUInt8(bytes.length >> 1) ^ 1, bytes.length >> 1);
+    const middle = usedBytes(file, bytes) >> 1;
+    bytes.writeUInt8(bytes.readUInt8(middle) ^ 1, middle);
     await writeFile(file, bytes);
   }
 }

@@ -1,5 +1,5 @@
 /** @module-tag long */
-import { cp, open, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { cp, open, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 
@@ -7,6 +7,7 @@ import { caughtUp, stateOf } from '../../support/agreement.ts';
 import { type LocalNode, startCluster } from '../../support/cluster.ts';
 import { waitFor } from '../../support/harness/wait-for.ts';
 import { differences, loadRecords, MIME_RECORDS } from '../../support/record-load.ts';
+import { usedBytes } from '../../support/wal-files.ts';
 
 const LOAD = { inFlight: 64, milestones: [] };
 
@@ -161,7 +162,7 @@ async function spoil(log: string): Promise<void> {
   const names = (await readdir(log)).filter((name) => name.endsWith('.log'));
   for (const name of names) {
     const file = await open(path.join(log, name), 'r+');
-    const { size } = await stat(path.join(log, name));
+    const size = usedBytes(name, await file.readFile());
     await file.write(new Uint8Array(64).fill(0xa5), 0, 64, size >> 1);
     await file.close();
   }

@@ -4,6 +4,7 @@
  * @module-tag long
  * @module-tag earlier-builds
  */
+import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { beforeAll, expect, test, vi } from 'vitest';
 
@@ -23,6 +24,7 @@ import {
 } from '../../support/versions/earlier-builds.ts';
 import { ScriptedQueue } from '../../support/versions/scripted-queue.ts';
 import { markRestorePoint, runWorkload, shareJobs, withWire } from '../../support/versions/workload.ts';
+import { newestWal, recordsOf, usedBytes } from '../../support/wal-files.ts';
 import { ApplicationLoad } from './application-load.ts';
 import { expectOneRange, expectToRefuse, LEVEL, startWorkloadCluster } from './fixtures.ts';
 import { restoredEntries } from './recording.ts';
@@ -118,6 +120,29 @@ test('the SDK of this version runs jobs, `runAt`, schedules and TTLs on a cluste
   await load.runFor(3);
   await ApplicationLoad.finish([load]);
   expect(await agreedState(cluster.nodes)).toMatchObject({ level: OLD_LEVEL });
+});
+
+test('0.3.0 starts with a preallocated write-ahead log whose last record is torn', async () => {
+  await using cluster = await startCluster({ main: old.main });
+  const db = await cluster.connect();
+  const node = cluster.node('n2');
+  await replace(cluster, node, THIS_BUILD);
+  for (let puts = 0; puts < 20; puts += 1) await db.put(`key/${puts}`, 'x'.repeat(1_000));
+  await agreedState(cluster.nodes);
+  await node.kill9();
+  const identity = await readFile(path.join(node.dataDir, 'quorate.identity'));
+  const wal = await readFile(await newestWal(path.join(node.dataDir, 'log')));
+  expect(wal.length).toBeGreaterThan(usedBytes('.log', wal));
+  // A write that a crash interrupts was never acknowledged, so this one repeats the start of an earlier record.
+  const { offset, end } = recordsOf(wal).at(-1) ?? expect.unreachable('the node has written records');
+  wal.copy(wal, end, offset, end - 20);
+  await writeFile(await newestWal(path.join(node.dataDir, 'log')), wal);
+
+  node.use(old.main);
+  await node.start();
+  await agreedState(cluster.nodes);
+  expect(await readFile(path.join(node.dataDir, 'quorate.identity'))).toEqual(identity);
+  expect(node.log.join('\n')).not.toMatch(/CORRUPT|REPAIRING/u);
 });
 
 async function connectOldSdk({ endpoints }: Cluster): Promise<Database> {

@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import { readdir, readFile, rm, stat, truncate, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 
+import { usedBytes } from '../../support/wal-files.ts';
 import { crashCopy, openLogIn, temporaryDirectory } from '../../unit/storage/fixtures.ts';
 import { append, commands, writeToLog } from '../../unit/storage/log-calls.ts';
 
@@ -28,17 +29,17 @@ export type Corruption = (file: string) => Promise<void>;
 export const CORRUPTIONS: Readonly<Record<string, readonly Corruption[]>> = {
   'a flipped bit': Array.from({ length: POSITIONS }, (_, i) => async (file: string) => {
     const bytes = await readFile(file);
-    const at = Math.floor((bytes.length * i) / POSITIONS);
+    const at = Math.floor((usedBytes(file, bytes) * i) / POSITIONS);
     bytes[at] = (bytes[at] ?? 0) ^ (1 << (i % 8));
     await writeFile(file, bytes);
   }),
   'a cut tail': [1, 10, 100, 1_000].map((bytes) => async (file: string) => {
-    await truncate(file, Math.max(0, (await stat(file)).size - bytes));
+    await truncate(file, Math.max(0, usedBytes(file, await readFile(file)) - bytes));
   }),
   'a zeroed tail': [
     async (file) => {
       const bytes = await readFile(file);
-      await writeFile(file, bytes.fill(0, bytes.length >> 1));
+      await writeFile(file, bytes.fill(0, usedBytes(file, bytes) >> 1));
     },
   ],
   'a deletion': [(file) => rm(file)],

@@ -3,8 +3,9 @@ import path from 'node:path';
 import { expect, test } from 'vitest';
 
 import { openLevelEngine } from '../../../src/storage/disk/level-engine.ts';
-import { readLogFile } from '../../../src/storage/level-files/log-file.ts';
+import { readWalFile } from '../../../src/storage/level-files/log-file.ts';
 import { readTable } from '../../../src/storage/level-files/table-file.ts';
+import { usedBytes } from '../../support/wal-files.ts';
 import { temporaryDirectory } from './fixtures.ts';
 
 /** One log file and one table, as LevelDB wrote them. */
@@ -27,13 +28,13 @@ async function filesOfLevel(): Promise<Record<'log' | 'table', Uint8Array>> {
   return { log: await read('.log'), table: await read('.ldb') };
 }
 
-const READERS = { log: readLogFile, table: readTable };
+const READERS = { log: readWalFile, table: readTable };
 
 test('each flipped byte of a log file or a table is detected', async () => {
   for (const [kind, file] of Object.entries(await filesOfLevel())) {
     const read = kind === 'log' ? READERS.log : READERS.table;
     expect([...read(file)].filter((part) => part.kind === 'corrupt')).toEqual([]);
-    for (let at = 0; at < file.length; at += 1) {
+    for (let at = 0; at < usedBytes(`.${kind}`, file); at += 1) {
       const spoilt = Uint8Array.from(file);
       spoilt[at] = (spoilt[at] ?? 0) ^ 0xff;
       const [told] = [...read(spoilt)].flatMap((part) =>
