@@ -23,7 +23,7 @@ import {
 } from './lock-handle.ts';
 import { addErrorContext, namedCall } from './named-errors.ts';
 import { WaitDeadline } from './wait-deadline.ts';
-import { enqueueAndWaitUntilFirst, sequentialKeyText, waitQueuePrefixText } from './wait-queue.ts';
+import { joinSteps, sequentialKeyText, waitQueuePrefixText, waitUntilFirst } from './wait-queue.ts';
 
 /** Options of `campaign` and `lead`. They are the options of a lock, without `label`. */
 export type CampaignOptions = Omit<LockOptions, 'label'>;
@@ -83,15 +83,19 @@ export class Election<In = Value, Out = DecodedValue<In>> {
     const waitQueue = this.#waitQueue;
     // Copy the value, because the caller may change it before it is sent.
     const bytes = new Uint8Array(ROOT_KEYSPACE_VIEW.withCodec(this.#codec).value(value));
-    return await acquireWithLease(this.#context, 'campaign', waitQueue, options, async (attempt) => {
-      const held = await enqueueAndWaitUntilFirst(this.#context, waitQueue, bytes, attempt);
-      const beforeRelease = (): void => {
-        // If the lease ran out while the process was paused, this is a loss and not a resignation.
-        if (over === undefined || held.lease.checkLost()) return;
-        const reason = new QuorateError('ABORTED', `${describeWaitQueue(waitQueue)} was resigned`);
-        this.#context.calls.outsideTransact(() => over.abort(reason));
-      };
-      return new Leadership(this.#context, { ...held, beforeRelease }, this.#values);
+    return await acquireWithLease(this.#context, 'campaign', waitQueue, options, {
+      join: ({ lease }, limits) =>
+        this.#context.store.txn({ do: joinSteps(waitQueue, bytes, lease) }, limits),
+      acquire: async (joined, attempt) => {
+        const held = await waitUntilFirst(this.#context, waitQueue, joined, attempt);
+        const beforeRelease = (): void => {
+          // If the lease ran out while the process was paused, this is a loss and not a resignation.
+          if (over === undefined || held.lease.checkLost()) return;
+          const reason = new QuorateError('ABORTED', `${describeWaitQueue(waitQueue)} was resigned`);
+          this.#context.calls.outsideTransact(() => over.abort(reason));
+        };
+        return new Leadership(this.#context, { ...held, beforeRelease }, this.#values);
+      },
     });
   }
 

@@ -1,14 +1,15 @@
 /** The handle for anything that a client can acquire: a lock, a leadership or a semaphore permit. */
-import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
+import { invalidArgumentError } from '../../wire/errors.ts';
 import { checkNoOptions } from '../../wire/extra-arguments.ts';
 import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import { reportCallers } from '../arguments/caller-stack.ts';
+import type { CallOptions } from '../arguments/options.ts';
 import { defineCustomInspect } from '../arguments/print.ts';
 import type { Value } from '../arguments/values.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
-import type { Lease } from '../leases/lease.ts';
-import type { LeaseRenewer } from '../leases/lease-renewer.ts';
+import { isLeaseGone, type Lease } from '../leases/lease.ts';
+import type { FirstWrite, LeaseRenewer } from '../leases/lease-renewer.ts';
 import type { Leases } from '../leases/leases.ts';
 import { CLEANUP_LIMITS, type RequestSender } from '../requests/request-sender.ts';
 import type { LockKeyMonitor } from './lock-key-monitor.ts';
@@ -153,36 +154,58 @@ export interface AcquireAttempt {
   readonly label: string;
 }
 
+/** The two steps by which a client acquires a lock or similar resource. */
+export interface AcquireSteps<Joined, Acquired> {
+  /** Sends the write that creates the client's key. It shares a commit with the grant of the lease. */
+  readonly join: (
+    key: { readonly lease: bigint; readonly label: string },
+    limits: CallOptions,
+  ) => Promise<Joined>;
+  /** Continues from the result of that write, and waits if necessary. */
+  readonly acquire: (joined: Joined, attempt: AcquireAttempt) => Acquired | Promise<Acquired>;
+}
+
 /**
- * Grants a lease and calls `attempt`, which tries to acquire a lock or similar resource by writing keys with
+ * Grants a lease and runs `steps`, which try to acquire a lock or similar resource by writing keys with
  * that lease. If the attempt fails, this function revokes the lease. That deletes the keys, and any write of
  * the attempt that is still in flight then fails. After a transient failure or the loss of the lease, the
  * attempt is retried with a new lease.
  */
-export async function acquireWithLease<T>(
+export async function acquireWithLease<Joined, Acquired>(
   context: CoordinationContext,
   operation: string,
   waitQueue: string,
   options: LockOptions,
-  attempt: (attempt: AcquireAttempt) => Promise<T>,
-): Promise<T> {
+  steps: AcquireSteps<Joined, Acquired>,
+): Promise<Acquired> {
   const { ttlMs = DEFAULT_LOCK_TTL_MS, label = context.label } = options;
   if (typeof label !== 'string') throw invalidArgumentError('"label" must be a string');
   const deadline = new WaitDeadline(context.calls, waitQueue, options);
-  const acquired = attemptUntilDone(context, ttlMs, deadline, (lease) => attempt({ lease, deadline, label }));
+  const acquired = attemptUntilDone(context, { ttlMs, label, deadline }, steps);
   return await namedCall(context.calls, operation, waitQueue, acquired);
 }
 
-async function attemptUntilDone<T>(
+async function attemptUntilDone<Joined, Acquired>(
   { calls, renewer }: CoordinationContext,
-  ttlMs: number,
-  deadline: WaitDeadline,
-  attempt: (lease: Lease) => Promise<T>,
-): Promise<T> {
+  { ttlMs, label, deadline }: Omit<AcquireAttempt, 'lease'> & { readonly ttlMs: number },
+  { join, acquire }: AcquireSteps<Joined, Acquired>,
+): Promise<Acquired> {
+  const first: FirstWrite<Joined> = {
+    send: (lease, limits) => join({ lease, label }, limits),
+    recover: async (find, error) => {
+      if (!isTransient(error)) throw error;
+      await deadline.backOff(error);
+      return await deadline.repeat(find);
+    },
+  };
   for (;;) {
-    const lease = await deadline.repeat((limits) => renewer.grant({ ttlMs, ...limits }));
+    const { lease, write } = await deadline.repeat((limits) =>
+      renewer.grantWith({ ttlMs, ...limits }, first),
+    );
     try {
-      return await attempt(lease);
+      const joined = await deadline.retry(write);
+      lease.lost.throwIfAborted();
+      return await acquire(joined, { lease, deadline, label });
     } catch (error) {
       await calls.waitAtMost(lease.end(), CLEANUP_LIMITS);
       if (isTransient(error)) await deadline.backOff(error);
@@ -192,8 +215,4 @@ async function attemptUntilDone<T>(
       await deadline.revoke(lease);
     }
   }
-}
-
-export function isLeaseGone(error: unknown): boolean {
-  return QuorateError.is(error) && error.code === 'LEASE_NOT_FOUND';
 }

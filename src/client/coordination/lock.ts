@@ -3,7 +3,7 @@ import { QuorateError } from '../../wire/errors.ts';
 import { fromApplication } from '../arguments/caller-stack.ts';
 import { checkFunction } from '../arguments/checked-options.ts';
 import { acquireWithLease, type CoordinationContext, LockHandle, type LockOptions } from './lock-handle.ts';
-import { enqueueAndWaitUntilFirst, sequentialKeyText, waitQueuePrefixText } from './wait-queue.ts';
+import { joinSteps, sequentialKeyText, waitQueuePrefixText, waitUntilFirst } from './wait-queue.ts';
 
 export async function lock(
   context: CoordinationContext,
@@ -11,11 +11,10 @@ export async function lock(
   options: LockOptions,
 ): Promise<LockHandle> {
   const waitQueue = waitQueuePrefixText('lock', name);
-  return await acquireWithLease(context, 'lock', waitQueue, options, async (attempt) => {
-    return new LockHandle(
-      context,
-      await enqueueAndWaitUntilFirst(context, waitQueue, attempt.label, attempt),
-    );
+  return await acquireWithLease(context, 'lock', waitQueue, options, {
+    join: ({ lease, label }, limits) => context.store.txn({ do: joinSteps(waitQueue, label, lease) }, limits),
+    acquire: async (joined, attempt) =>
+      new LockHandle(context, await waitUntilFirst(context, waitQueue, joined, attempt)),
   });
 }
 
@@ -27,24 +26,19 @@ export async function tryLock(
 ): Promise<LockHandle | undefined> {
   const waitQueue = waitQueuePrefixText('lock', name);
   const limited = context.calls.withLimits(options);
-  return await acquireWithLease(
-    context,
-    'tryLock',
-    waitQueue,
-    limited,
-    async ({ lease, deadline, label }) => {
-      const take = {
-        when: [{ prefix: waitQueue, version: 0 }],
-        do: [{ put: waitQueue, value: label, sequential: true, lease }],
-      } as const;
-      const { succeeded, revision } = await deadline.retry((limits) => context.store.txn(take, limits));
-      lease.lost.throwIfAborted();
+  return await acquireWithLease(context, 'tryLock', waitQueue, limited, {
+    join: ({ lease, label }, limits) => {
+      const put = { put: waitQueue, value: label, sequential: true, lease } as const;
+      return context.store.txn({ when: [{ prefix: waitQueue, version: 0 }], do: [put] }, limits);
+    },
+    acquire: ({ succeeded, revision }, { lease }) => {
       const sequentialKey = sequentialKeyText(waitQueue, revision);
       if (succeeded) return new LockHandle(context, { waitQueue, token: revision, sequentialKey, lease });
-      await context.calls.waitAtMost(lease.end(), deadline.forCleanup().limits());
+      // The lease has no key, so the caller need not wait for its revocation. A closing client does.
+      void lease.end();
       return undefined;
     },
-  );
+  });
 }
 
 export async function withLock<Result>(

@@ -33,10 +33,37 @@ const END_BYTES = 40;
 
 export interface QueueClaimsDeps {
   readonly settings: Omit<WorkerState, 'clusterMs'>;
-  /** Sends the operation until it has a response. */
-  readonly send: (operation: Uint8Array) => Promise<ResponseMessage>;
+  /** Sends a request once. */
+  readonly send: (lease: bigint, operation: Uint8Array) => Promise<ResponseMessage>;
+  /** Calls `send` until it has a response. */
+  readonly repeat: (send: () => Promise<ResponseMessage>) => Promise<ResponseMessage>;
   /** Called when an attempt has finished, the worker is woken, or the lease is lost. */
   readonly onChange: () => void;
+}
+
+/** What a worker asks for in one request. */
+export interface JobDemand {
+  readonly maxJobs: number;
+  readonly mayRunAlone: boolean;
+  readonly prefersRegular: boolean;
+}
+
+/** Sends a worker's request once. */
+export function sendTake(
+  store: QueueStore<unknown>,
+  owner: QueueClaimsDeps,
+  take: JobDemand & {
+    readonly lease: bigint;
+    readonly number: number;
+    readonly ends: readonly JobCompletion[];
+  },
+): Promise<ResponseMessage> {
+  const state = { ...owner.settings, wallMs: Math.floor(store.context.calls.driver.instant()[1]) };
+  const worker = encoder.encode(JSON.stringify(state));
+  return owner.send(
+    take.lease,
+    encodeOperation({ type: 'queueTake', key: store.prefixBytes, worker, ...take }),
+  );
 }
 
 export class QueueClaims<Out> {
@@ -49,7 +76,8 @@ export class QueueClaims<Out> {
   readonly #store: QueueStore<Out>;
   readonly #driver: EngineDriver;
   readonly #owner: QueueClaimsDeps;
-  #number = 0;
+  /** The number of the last request. The first is sent with the grant of the lease. */
+  #number = 1;
   #wokenAtRevision = 0;
   #forcedRenewalAt = -Infinity;
   #wakeUps: WatchStream | undefined;
@@ -76,29 +104,27 @@ export class QueueClaims<Out> {
   }
 
   /**
-   * Sends the queued job outcomes, and returns up to `wanted` new claims. Only one call may run at a time.
+   * Sends the queued job outcomes, and returns up to `demand.maxJobs` new claims. Only one call may run at a
+   * time.
    */
-  async exchange(
-    wanted: number,
-    isolation: { readonly mayRunAlone: boolean; readonly prefersRegular: boolean },
-  ): Promise<JobClaim<Out>[]> {
+  async exchange(demand: JobDemand): Promise<JobClaim<Out>[]> {
     let room = (this.#driver.limits?.maxRequestBytes ?? 0) / 2;
     const count = this.ends.findIndex(
       ({ end }, at) => at === MAX_JOBS_PER_TAKE || (room -= END_BYTES + end.failure.length) < 0,
     );
     const sent = this.ends.splice(0, count < 0 ? Infinity : Math.max(1, count));
-    const worker = { ...this.#owner.settings, wallMs: Math.floor(this.#driver.instant()[1]) };
-    const operation = encodeOperation({
-      type: 'queueTake',
-      key: this.#store.prefixBytes,
-      lease: this.lease.id,
-      number: (this.#number += 1),
-      worker: encoder.encode(JSON.stringify(worker)),
-      ends: sent.map(({ end }) => end),
-      maxJobs: wanted,
-      ...isolation,
-    });
-    const response = unwrapWriteResponse('queueTake', await this.#owner.send(operation));
+    this.#number += 1;
+    const take = { ...demand, lease: this.lease.id, number: this.#number, ends: sent.map(({ end }) => end) };
+    return await this.receive(() => sendTake(this.#store, this.#owner, take), demand.maxJobs, sent);
+  }
+
+  /** Repeats the request that asks for `wanted` jobs and has the outcomes `sent`. Returns the new claims. */
+  async receive(
+    send: () => Promise<ResponseMessage>,
+    wanted: number,
+    sent: readonly { readonly claim: JobClaim<Out> }[] = [],
+  ): Promise<JobClaim<Out>[]> {
+    const response = unwrapWriteResponse('queueTake', await this.#owner.repeat(send));
     const { revision, token, items, states, rejected, isIdle } = response;
     const isBlocked = response.isBlocked && wanted > 0;
     for (const [at, { claim }] of sent.entries()) {

@@ -12,13 +12,15 @@ import {
 } from '../arguments/checked-options.ts';
 import type { RetryOptions } from '../arguments/job-options.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
+import type { ResponseMessage } from '../engine/state/request.ts';
+import type { LeaseWithWrite } from '../leases/lease-renewer.ts';
 import { CLEANUP_LIMITS, type RequestSender } from '../requests/request-sender.ts';
 import { throwIfRejected } from '../requests/responses.ts';
 import { untraced } from '../requests/untraced.ts';
 import { DEFAULT_LOCK_TTL_MS, type LockOptions } from './lock-handle.ts';
 import { addErrorContext } from './named-errors.ts';
 import type { JobClaim } from './queue-claim.ts';
-import { CLAIM_RETRY_DELAY_MS, QueueClaims, type QueueClaimsDeps } from './queue-claims.ts';
+import { CLAIM_RETRY_DELAY_MS, QueueClaims, type QueueClaimsDeps, sendTake } from './queue-claims.ts';
 import { Job } from './queue-job.ts';
 import { toJobWarning } from './queue-reason.ts';
 import type { QueueSchedules } from './queue-schedules.ts';
@@ -74,6 +76,9 @@ export interface QueueWorkerDeps<Out> {
   readonly schedules: QueueSchedules;
   readonly retry: RetryOptions;
 }
+
+/** A new lease, and the request for `wanted` jobs that was sent with its grant. */
+type FirstTake = LeaseWithWrite<ResponseMessage> & { readonly wanted: number };
 
 type ClaimHandler<Out> = (job: Job<Out>, claim: JobClaim<Out>) => unknown;
 
@@ -142,12 +147,12 @@ export class QueueWorker<Out> {
     this.#owner = {
       settings: { ...retry, who: label.slice(0, MAX_TEXT_LENGTHS.who) },
       onChange: () => this.#wake(),
-      send: (operation) =>
-        this.#repeat(signal, async () => {
-          const response = await calls.driver.call({ kind: 'repeat', operation }, limits);
-          throwIfRejected(response);
-          return response;
-        }),
+      send: async (lease, operation) => {
+        const response = await calls.driver.call({ kind: 'repeat', operation, lease }, limits);
+        throwIfRejected(response);
+        return response;
+      },
+      repeat: (send) => this.#repeat(signal, send),
     };
   }
 
@@ -177,9 +182,7 @@ export class QueueWorker<Out> {
     void this.#repairSchedules();
     while (!signal.aborted) {
       try {
-        const terms = untraced({ ttlMs: this.#ttlMs, signal });
-        const lease = await this.#repeat(signal, () => this.#store.context.renewer.grant(terms));
-        await this.#useLease(new QueueClaims(this.#store, lease, this.#owner));
+        await this.#useLease(await this.#repeat(signal, () => this.#grantAndTake()));
       } catch (error) {
         const named = QuorateError.is(error) ? addErrorContext(this.#store.prefix, error) : undefined;
         const code = named?.code ?? 'INTERNAL';
@@ -251,11 +254,34 @@ export class QueueWorker<Out> {
     });
   }
 
-  async #useLease(claims: QueueClaims<Out>): Promise<void> {
+  /** Grants a lease, and sends the first request with the grant. */
+  async #grantAndTake(): Promise<FirstTake> {
+    const demand = {
+      maxJobs: this.#concurrency - this.#handling.size,
+      mayRunAlone: this.#handling.size === 0,
+      prefersRegular: this.#calls.driver.now() <= this.#regularUntil,
+    };
+    const terms = untraced({ ttlMs: this.#ttlMs, signal: this.#stop.signal });
     const { signal } = this.#giveUp;
+    const granted = await this.#store.context.renewer.grantWith(terms, {
+      send: (lease) => sendTake(this.#store, this.#owner, { ...demand, lease, number: 1, ends: [] }),
+      // Even a stopping worker needs the lease, to give its jobs back. A revocation would fail their
+      // attempts.
+      recover: (find) => this.#repeat(signal, () => find(untraced({ signal }))),
+    });
+    return { ...granted, wanted: demand.maxJobs };
+  }
+
+  async #useLease({ lease, write, wanted }: FirstTake): Promise<void> {
+    const { signal } = this.#giveUp;
+    const claims = new QueueClaims(this.#store, lease, this.#owner);
     const unstarted: JobClaim<Out>[] = [];
     try {
-      await this.#serve(claims, unstarted);
+      await this.#serve(
+        claims,
+        unstarted,
+        claims.receive(() => write({}), wanted),
+      );
     } catch (error) {
       const reason = QuorateError.is(error) ? error : new QuorateError('INTERNAL', String(error));
       claims.lease.abandon(signal.aborted ? signal.reason : reason);
@@ -269,13 +295,27 @@ export class QueueWorker<Out> {
   }
 
   /** Returns when the worker has stopped and holds no job. Throws when the lease is lost. */
-  async #serve(claims: QueueClaims<Out>, unstarted: JobClaim<Out>[]): Promise<void> {
+  async #serve(
+    claims: QueueClaims<Out>,
+    unstarted: JobClaim<Out>[],
+    first: Promise<JobClaim<Out>[]>,
+  ): Promise<void> {
     const { driver } = this.#calls;
     // Both waits around a job that runs alone are bounded, or one handler that hangs would stop the whole
     // worker.
     let drainUntil = Infinity;
     let aloneUntil = 0;
     let hasBacklog: (() => boolean) | undefined;
+    const accept = async (response: Promise<JobClaim<Out>[]>): Promise<void> => {
+      const askedAt = driver.now();
+      const taken = await response;
+      this.#onActivity();
+      await this.#advanceSchedules(taken);
+      unstarted.push(...taken);
+      drainUntil = claims.last.isBlocked ? Math.min(drainUntil, askedAt + this.#ttlMs) : Infinity;
+      if (taken[0]?.job.state.runsAlone) aloneUntil = driver.now() + this.#ttlMs;
+    };
+    await accept(first);
     for (;;) {
       await this.#startHandlers(claims, unstarted);
       const now = driver.now();
@@ -301,13 +341,8 @@ export class QueueWorker<Out> {
       // Job outcomes are sent even if the lease counts as lost here, because the cluster may still have it.
       if (claims.ends.length > 0 || askAt <= now || (this.isStopping && !isLost && mayBeRegistered)) {
         const prefersRegular = now <= this.#regularUntil;
-        const isolation = { mayRunAlone: isFree || now >= drainUntil, prefersRegular };
-        const taken = await claims.exchange(now < aloneUntil || hasBacklog ? 0 : room, isolation);
-        this.#onActivity();
-        await this.#advanceSchedules(taken);
-        unstarted.push(...taken);
-        drainUntil = claims.last.isBlocked ? Math.min(drainUntil, now + this.#ttlMs) : Infinity;
-        if (taken[0]?.job.state.runsAlone) aloneUntil = driver.now() + this.#ttlMs;
+        const maxJobs = now < aloneUntil || hasBacklog ? 0 : room;
+        await accept(claims.exchange({ maxJobs, mayRunAlone: isFree || now >= drainUntil, prefersRegular }));
       } else if (unstarted.length === 0) {
         if (isLost) throw claims.lease.lost.reason;
         if (this.isStopping && claims.held.size === 0) return;

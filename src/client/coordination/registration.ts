@@ -5,9 +5,10 @@ import { checkFunction, checkOptionNames } from '../arguments/checked-options.ts
 import { keyText } from '../arguments/keys.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
+import { isLeaseGone } from '../leases/lease.ts';
 import { CLEANUP_LIMITS, type RequestSender } from '../requests/request-sender.ts';
 import { untraced } from '../requests/untraced.ts';
-import { type CoordinationContext, DEFAULT_LOCK_TTL_MS, isLeaseGone } from './lock-handle.ts';
+import { type CoordinationContext, DEFAULT_LOCK_TTL_MS } from './lock-handle.ts';
 import { addErrorContext } from './named-errors.ts';
 import { RegisteredKey } from './registered-key.ts';
 
@@ -121,7 +122,17 @@ async function* registerOnce(
     const cause = addErrorContext(keyText(key), reason, event);
     return new QuorateError('LEASE_NOT_FOUND', cause.message, { cause });
   };
-  const lease = await renewer.grant(untraced({ ttlMs, signal, timeoutMs }));
+  const limits = untraced({ signal, timeoutMs });
+  const { lease, write } = await renewer.grantWith(
+    { ...limits, ttlMs },
+    {
+      send: (id) => store.put(key, value, { ...limits, lease: id }),
+      recover: async (_, error) => {
+        if (!keepsLeaseAfter(error)) throw error;
+        return undefined;
+      },
+    },
+  );
   let stopMonitoring: (() => void) | undefined;
   let wake: (() => void) | undefined;
   const ended = new AbortController();
@@ -133,7 +144,7 @@ async function* registerOnce(
   const stopListening = [signal, lease.lost].map((cause) => calls.driver.onAbort(cause, end));
   if (signal?.aborted === true || lease.lost.aborted) end();
   try {
-    const { revision } = await store.put(key, value, untraced({ lease, signal, timeoutMs }));
+    const { revision } = await write(limits);
     const registered = new RegisteredKey(context, { key, lease: lease.id, revision });
     lease.afterRevoke = async (deletedCount) => {
       const wasLost = lease.lost.aborted && !renewer.isClosing;
@@ -161,8 +172,7 @@ async function* registerOnce(
     const isReported = reported !== null && reported === lease.overdue;
     if (lease.lost.aborted && !isReported) yield lossError(lease.lost.reason, ' was lost');
   } catch (error) {
-    // The put may still be applied, and a revocation would then delete the key.
-    if (QuorateError.is(error) && error.code === 'TIMEOUT') lease.abandon(error);
+    if (keepsLeaseAfter(error)) lease.abandon(error);
     throw error;
   } finally {
     stopMonitoring?.();
@@ -171,6 +181,11 @@ async function* registerOnce(
     // deletion.
     if (!lease.lost.aborted) await calls.waitAtMost(lease.end(), CLEANUP_LIMITS);
   }
+}
+
+/** After a timeout the put may still be applied, and a revocation would then delete the key. */
+function keepsLeaseAfter(error: unknown): error is QuorateError {
+  return QuorateError.is(error) && error.code === 'TIMEOUT';
 }
 
 /**

@@ -1,6 +1,6 @@
 /**
- * Implements semaphores. The first waiting client waits for a free permit, and each of the others for its
- * predecessor:
+ * Implements semaphores. A client takes a free permit at once if nobody waits. Otherwise, the first waiting
+ * client waits for a free permit, and each of the others for its predecessor:
  *
  *   ~semaphore/exports#held/0000000000000042   has a permit
  *   ~semaphore/exports#next/0000000000000057   waits for a permit
@@ -9,7 +9,13 @@
 import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import { reportCallers } from '../arguments/caller-stack.ts';
 import { checkArguments, checkInteger } from '../arguments/checked-options.ts';
+import { VIEW_PROPERTY } from '../arguments/keyspace-view.ts';
+import type { CallOptions } from '../arguments/options.ts';
 import { defineCustomInspect } from '../arguments/print.ts';
+import { toTxn } from '../keyspace/txn-encode.ts';
+import { txnResult } from '../keyspace/txn-results.ts';
+import type { PutStep, TxnResult } from '../keyspace/txn-types.ts';
+import { unwrapWriteResponse } from '../requests/responses.ts';
 import {
   type AcquireAttempt,
   acquireWithLease,
@@ -17,7 +23,16 @@ import {
   LockHandle,
   type LockOptions,
 } from './lock-handle.ts';
-import { enqueueAndWaitUntilFirst, sequentialKeyText, waitQueuePrefixText } from './wait-queue.ts';
+import {
+  type Joined,
+  joinSteps,
+  sequentialKeyText,
+  waitQueuePrefixText,
+  waitUntilFirst,
+} from './wait-queue.ts';
+
+type Take = readonly [PutStep];
+type Join = ReturnType<typeof joinSteps>;
 
 /**
  * A lock that a limited number of clients can hold at a time, returned by `db.semaphore`.
@@ -59,19 +74,55 @@ export class Semaphore {
    */
   async acquire(options: LockOptions = {}): Promise<LockHandle> {
     checkArguments('hold', arguments, 1);
-    return await acquireWithLease(this.#context, 'acquire', this.#waitQueue, options, async (attempt) => {
-      const { lease, deadline, label } = attempt;
-      const first = await enqueueAndWaitUntilFirst(this.#context, this.#next, label, attempt);
-      await this.#waitForPermit(attempt);
-      const permit = { put: this.#held, value: label, sequential: true, lease } as const;
-      const take = { do: [permit, { delete: first.sequentialKey, fence: first }] } as const;
-      const { revision: token } = await deadline.retry((limits) => this.#context.store.txn(take, limits));
-      const key = sequentialKeyText(this.#held, token);
-      return new LockHandle(this.#context, { waitQueue: key, token, sequentialKey: key, lease });
+    return await acquireWithLease(this.#context, 'acquire', this.#waitQueue, options, {
+      join: ({ lease, label }, limits) => this.#takeOrJoin(lease, label, limits),
+      acquire: async (first, attempt) => {
+        const token = first.succeeded ? first.revision : await this.#takeInTurn(first, attempt);
+        const key = sequentialKeyText(this.#held, token);
+        return new LockHandle(this.#context, {
+          waitQueue: key,
+          token,
+          sequentialKey: key,
+          lease: attempt.lease,
+        });
+      },
     });
   }
 
-  /** Only the first waiting client takes a permit, so the number of holders can only fall meanwhile. */
+  /** Succeeds with a permit if one is free and nobody waits. Otherwise joins the wait queue. */
+  async #takeOrJoin(lease: bigint, label: string, limits: CallOptions): Promise<TxnResult<Take, Join>> {
+    const view = this.#context.store[VIEW_PROPERTY];
+    const txn = { do: [this.#permit(lease, label)], otherwise: joinSteps(this.#next, label, lease) };
+    // The SDK's `txn` cannot compare the number of keys.
+    const hasFewer = (prefix: string, number: number) =>
+      ({ target: view.range({ prefix }), operator: '<', operand: { type: 'count', number } }) as const;
+    const operation = {
+      ...toTxn(txn, view),
+      when: [hasFewer(this.#next, 1), hasFewer(this.#held, this.#permits)],
+    };
+    const response = await this.#context.calls.base.write(limits, operation);
+    return txnResult<Take, Join, Uint8Array>(txn, unwrapWriteResponse('txn', response, operation), view);
+  }
+
+  /** Waits in the wait queue, takes a permit, and returns its fencing token. */
+  async #takeInTurn(joined: Joined, attempt: AcquireAttempt): Promise<number> {
+    const { lease, deadline, label } = attempt;
+    const first = await waitUntilFirst(this.#context, this.#next, joined, attempt);
+    await this.#waitForPermit(attempt);
+    const take = {
+      do: [this.#permit(lease.id, label), { delete: first.sequentialKey, fence: first }],
+    } as const;
+    return (await deadline.retry((limits) => this.#context.store.txn(take, limits))).revision;
+  }
+
+  #permit(lease: bigint, label: string): PutStep {
+    return { put: this.#held, value: label, sequential: true, lease };
+  }
+
+  /**
+   * While a client waits, only the first one takes a permit, so the number of holders can only fall
+   * meanwhile.
+   */
   async #waitForPermit({ lease, deadline }: AcquireAttempt): Promise<void> {
     const held = { prefix: this.#held };
     for (;;) {

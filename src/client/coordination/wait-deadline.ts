@@ -9,7 +9,7 @@ import { type Range, toKeyRange } from '../arguments/ranges.ts';
 import { isTransient, retryDelayMs } from '../engine/rules/retry-policy.ts';
 import { WATCH_PROGRESS_INTERVAL_MS } from '../engine/rules/timeouts-and-limits.ts';
 import type { Lease } from '../leases/lease.ts';
-import { CLEANUP_LIMITS, type RequestSender } from '../requests/request-sender.ts';
+import { type RequestSender } from '../requests/request-sender.ts';
 import { untraced } from '../requests/untraced.ts';
 
 /** Options of calls that wait for other clients, such as `lock` and `campaign`. */
@@ -148,13 +148,6 @@ export class WaitDeadline {
     const missed = NOT_IN_TIME[parseWaitQueue(this.#waitQueue)?.kind ?? 'lock'];
     const message = `${describeWaitQueue(this.#waitQueue)} ${missed} within ${this.#limits.timeoutMs} ms`;
     throw new QuorateError('TIMEOUT', message, { outcome: 'not-applied' });
-  }
-
-  /** Returns the deadline for cleanup requests, which must run even after this deadline or an abort. */
-  forCleanup(): WaitDeadline {
-    const isLate = this.#leftMs() < CLEANUP_LIMITS.timeoutMs;
-    if (!isLate && this.#limits.signal?.aborted !== true) return this;
-    return new WaitDeadline(this.#calls, this.#waitQueue, CLEANUP_LIMITS);
   }
 
   /**

@@ -15,6 +15,7 @@ import { QuorateError } from '../../wire/errors.ts';
 import { toSequentialKey, type WaitQueueKind, waitQueuePrefix } from '../../wire/keys/wait-queue-keys.ts';
 import { keyBytes, keyText } from '../arguments/keys.ts';
 import type { Value } from '../arguments/values.ts';
+import type { PutStep, ScanPage, ScanStep } from '../keyspace/txn-types.ts';
 import type { AcquireAttempt, AcquiredLock, CoordinationContext } from './lock-handle.ts';
 
 /** How many keys before its own a client watches. With three, it has two holders' time for its last read. */
@@ -29,16 +30,27 @@ export function sequentialKeyText(waitQueue: string, token: number): string {
   return keyText(toSequentialKey(keyBytes(waitQueue, undefined), token));
 }
 
-/** Creates a key in the wait queue with the prefix `waitQueue`, and waits until that key is the oldest. */
-export async function enqueueAndWaitUntilFirst(
+/** The result of `joinSteps`. */
+export interface Joined {
+  readonly revision: number;
+  readonly results: readonly [unknown, ScanPage];
+}
+
+/** Returns the steps of a transaction that creates a key in the wait queue, and reads the keys before it. */
+export function joinSteps(waitQueue: string, value: Value, lease: bigint): readonly [PutStep, ScanStep] {
+  return [
+    { put: waitQueue, value, sequential: true, lease },
+    { scan: { prefix: waitQueue }, ...LAST_KEYS },
+  ];
+}
+
+/** Waits until the key that `joinSteps` has created is the oldest with the prefix `waitQueue`. */
+export async function waitUntilFirst(
   { store }: CoordinationContext,
   waitQueue: string,
-  value: Value,
+  { revision: token, results }: Joined,
   { lease, deadline }: AcquireAttempt,
 ): Promise<AcquiredLock> {
-  const enqueue = { put: waitQueue, value, sequential: true, lease } as const;
-  const join = { do: [enqueue, { scan: { prefix: waitQueue }, ...LAST_KEYS }] } as const;
-  const { revision: token, results } = await deadline.retry((limits) => store.txn(join, limits));
   const own = sequentialKeyText(waitQueue, token);
   const end = `${own}\0`;
   const query = { do: [{ scan: { start: waitQueue, end }, ...LAST_KEYS }] } as const;

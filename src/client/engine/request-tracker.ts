@@ -6,6 +6,7 @@ import type { Millis } from '../../base/clock.ts';
 import { type QuorateError, withoutStackTrace } from '../../wire/errors.ts';
 import { errorFromFailedMessage } from '../../wire/messages/failure-to-error.ts';
 import type { RequestTrackerOptions } from './options.ts';
+import { PendingGrants } from './queues/pending-grants.ts';
 import { SendQueues } from './queues/send-queues.ts';
 import { predecessorsOf, WriteOrder } from './queues/write-order.ts';
 import { scheduleResends } from './resends.ts';
@@ -73,6 +74,7 @@ export class RequestTracker {
   readonly #open = new PendingRequests();
   readonly #budget = new RetryBudget();
   readonly #order = new WriteOrder();
+  readonly #grants = new PendingGrants();
   readonly waiting = new SendQueues(this.#open);
   readonly #connectCalls = new Set<PendingRequest>();
   /** Opens and renews the client's session; null if sessions are disabled. */
@@ -131,6 +133,7 @@ export class RequestTracker {
     const request = newRequest(id, payload, timeoutMs, now, receiver, isDeadline);
     resumeUnknownWrite(request, this.sessions);
     this.#open.add(request);
+    this.#grants.add(request);
     if (payload.kind === 'connect') this.#connectCalls.add(request);
     else waiting.enqueue(request);
     return id;
@@ -380,7 +383,8 @@ export class RequestTracker {
 
   /** Takes a request from the front of its queue, and sends it unless it has to wait elsewhere. */
   #sendOrPostpone(request: PendingRequest, link: NodeConnection, now: Millis): void {
-    const { payload } = request;
+    const { payload, grant } = request;
+    if (grant?.hasFailed === true) return this.#fail(request, failures.grantFailedError());
     if (payload.kind === 'write' && request.position === null) this.#order.add(request, payload.scope);
     const predecessors = predecessorsOf(request);
     if (mustRenumber(request, predecessors)) {
@@ -390,6 +394,14 @@ export class RequestTracker {
     const session = (request.slot ?? this.sessions?.current)?.session ?? null;
     const awaited = predecessors.find((each) => !this.#order.canFollow(each, session));
     if (awaited !== undefined) return this.#waitFor(awaited, request, predecessors);
+    // A worker's request has no predecessors, because it is not part of the session.
+    if (
+      grant !== null &&
+      grant.request.phase.at !== 'settled' &&
+      !this.#order.canFollow(grant.request, session)
+    ) {
+      return this.waiting.block(request, grant.request);
+    }
     this.waiting.remove(request);
     const mayTry =
       request.attempts === 0 || request.skipsBudget || this.#budget.take(now, retryReserveOf(request));
@@ -499,7 +511,10 @@ export class RequestTracker {
     if (request.phase.at === 'settled') return;
     this.#remove(request);
     if (request.attempts > 1) this.#budget.refund();
-    if (response.type === 'writeResponse') settleSequence(request, response);
+    if (response.type === 'writeResponse') {
+      settleSequence(request, response);
+      this.#grants.settle(request, response.response.type === 'failure' ? 'failed' : 'succeeded');
+    }
     this.#deliverResult(request, {
       id: request.id,
       receiver: request.receiver,
@@ -513,6 +528,7 @@ export class RequestTracker {
     const known = failures.withAmbiguousOutcome(request, error);
     if (request.phase.at === 'settled') return;
     this.#remove(request);
+    this.#grants.settle(request, 'failed');
     const { id, receiver, node } = request;
     this.#deliverResult(request, {
       id,

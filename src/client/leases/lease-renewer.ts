@@ -1,12 +1,17 @@
 /** Keeps the leases that the SDK renews: those of `db.lease`, locks, workers and registrations. */
 
+import { MAX_TIMER_MS } from '../../base/clock.ts';
 import { QuorateError } from '../../wire/errors.ts';
+import { checkDuration } from '../arguments/checked-options.ts';
 import type { CallOptions, GrantOptions } from '../arguments/options.ts';
+import { random62Bits } from '../engine/rules/random-bits.ts';
+import { writePayload } from '../engine/rules/request-payload.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
 import { CLEANUP_LIMITS, type RequestSender } from '../requests/request-sender.ts';
 import { parseWriteId, resolveWrite } from '../requests/resolve-write.ts';
+import { checkNotAborted, unwrapWriteResponse } from '../requests/responses.ts';
 import { untraced } from '../requests/untraced.ts';
-import { Lease } from './lease.ts';
+import { isLeaseGone, Lease, type LeaseGrantInfo } from './lease.ts';
 import { Leases } from './leases.ts';
 
 /**
@@ -17,6 +22,45 @@ const CHECK_INTERVAL_MS = 250;
 /** Replaces that interval while the client has only registrations, which promise no mutual exclusion. */
 const REGISTRATION_CHECK_INTERVAL_MS = 2_000;
 const REVOKE_RETRY_DELAY_MS = 250;
+/** The SDK's lease IDs have this bit and 62 random ones. The cluster counts its own up from 0. */
+const RANDOM_ID_BIT = 1n << 62n;
+
+/** The errors with which `resolve` says that the cluster no longer knows an outcome. */
+const OUTCOME_DISCARDED: ReadonlySet<string> = new Set([
+  'SESSION_EXPIRED',
+  'SESSION_NOT_OWNED',
+  'SEQUENCE_ACKNOWLEDGED',
+]);
+
+interface GrantTerms extends Omit<LeaseGrantInfo, 'id'> {
+  /**
+   * Whether the application has chosen the ID. It may grant that ID again, so a late revocation could delete
+   * the new lease.
+   */
+  readonly isIdReusable: boolean;
+}
+
+/** Returns the lease of a grant whose outcome was unknown; `undefined` if it has none, or nobody can tell. */
+type FindLease = (options: CallOptions) => Promise<Lease | undefined>;
+
+/** The first write that uses a new lease, and what its caller does if the outcome of the grant is unknown. */
+export interface FirstWrite<Result> {
+  /** Submits one request that names the lease, before it returns. */
+  readonly send: (lease: bigint, options: CallOptions) => Promise<Result>;
+  /**
+   * Called if the grant has failed with `error`, but it and the write may have been applied. Returns the
+   * result of `find` to continue with the lease, or `undefined` to let it expire. If it throws, the lease is
+   * revoked.
+   */
+  readonly recover: (find: FindLease, error: QuorateError) => Promise<Lease | undefined>;
+}
+
+export interface LeaseWithWrite<Result> {
+  /** It is already lost if its grant took longer than its TTL. */
+  readonly lease: Lease;
+  /** Returns the result of the write. Each further call sends the write again. */
+  readonly write: (options: CallOptions) => Promise<Result>;
+}
 
 /** A client has one renewer, which all its views share. */
 export class LeaseRenewer {
@@ -55,6 +99,82 @@ export class LeaseRenewer {
     return await this.#trackPending(this.#grantRetryingIfExpired(options));
   }
 
+  /**
+   * Like `grant`, but sends the first write that uses the lease behind the grant, so that both share a
+   * commit. For that, the SDK chooses the lease's ID. The write is not sent if the grant fails first
+   * (pending-grants.ts), and a write of the session that is already in flight is not executed if the ID is
+   * taken (kv/sessions/session-operations.ts).
+   */
+  async grantWith<Result>(
+    options: Omit<GrantOptions, 'id'>,
+    first: FirstWrite<Result>,
+  ): Promise<LeaseWithWrite<Result>> {
+    for (;;) {
+      if (this.#ended !== null) throw closedError();
+      try {
+        return await this.#trackPending(this.#grantOnceWith(options, first));
+      } catch (error) {
+        if (!QuorateError.is(error) || error.code !== 'LEASE_EXISTS') throw error;
+      }
+    }
+  }
+
+  async #grantOnceWith<Result>(
+    options: Omit<GrantOptions, 'id'>,
+    { send, recover }: FirstWrite<Result>,
+  ): Promise<LeaseWithWrite<Result>> {
+    const { driver } = this.#calls;
+    const ttlMs = checkDuration('ttlMs', options.ttlMs, 1);
+    const limits = this.#calls.limits(options);
+    checkNotAborted(limits.signal);
+    const id = RANDOM_ID_BIT | random62Bits(() => driver.random());
+    const terms = { ttlMs, sentAt: driver.instant(), isIdReusable: false };
+    const payload = { ...writePayload({ type: 'leaseGrant', id, ttlMs }), grantsLease: id };
+    const granted = driver.call(payload, limits);
+    let early: Promise<Result> | undefined = Promise.try(send, id, limits);
+    // Nobody asks for this result if the grant fails.
+    early.catch(() => {});
+    let lease: Lease;
+    try {
+      lease = this.#startRenewing({ ...terms, id: unwrapWriteResponse('leaseGrant', await granted).lease });
+    } catch (error) {
+      lease = await this.#recover(error, terms, recover);
+    }
+    await this.#throwIfClosing(lease);
+    const write = async (again: CallOptions): Promise<Result> => {
+      const sent = early;
+      early = undefined;
+      try {
+        if (sent !== undefined) return await sent;
+      } catch (error) {
+        // A worker's request is not part of the session, so it can overtake a grant that is retried.
+        if (!isLeaseGone(error)) throw error;
+      }
+      return await send(id, again);
+    };
+    return { lease, write };
+  }
+
+  /** Returns the lease of a grant that has failed with `error`, if `recover` finds it. Otherwise throws. */
+  async #recover(error: unknown, terms: GrantTerms, recover: FirstWrite<unknown>['recover']): Promise<Lease> {
+    if (!mayBeResolved(error)) throw error;
+    let lease: Lease | undefined;
+    try {
+      lease = await recover((options) => this.#find(error, terms, options), error);
+    } catch {
+      // The write may have taken a lock, which must be free when the caller learns of the failure.
+      await this.#calls.waitAtMost(this.#revokeIfGranted(error, terms), CLEANUP_LIMITS);
+    }
+    if (lease === undefined) throw error;
+    return lease;
+  }
+
+  async #throwIfClosing(lease: Lease): Promise<void> {
+    if (this.#ended === null) return;
+    await revokeOnClose(lease);
+    throw closedError();
+  }
+
   /** Awaits `work` and tracks it meanwhile, so that a closing client (`revokeAll`) waits for it. */
   async #trackPending<T>(work: Promise<T>): Promise<T> {
     this.#pending.add(work);
@@ -74,10 +194,7 @@ export class LeaseRenewer {
     let retryLimits: typeof limits | undefined;
     for (;;) {
       const lease = await this.#grantOnce({ ...options, ...limits() });
-      if (this.#ended !== null) {
-        await revokeOnClose(lease);
-        throw closedError();
-      }
+      await this.#throwIfClosing(lease);
       if (!lease.lost.aborted) return lease;
       // Retries have a deadline, because they would never end if the TTL is shorter than every response time.
       retryLimits ??= this.#calls.deadline({ timeoutMs: limits().timeoutMs });
@@ -87,29 +204,32 @@ export class LeaseRenewer {
 
   async #grantOnce(options: GrantOptions): Promise<Lease> {
     const sentAt = this.#calls.driver.instant();
-    const { id, ttlMs } = await this.#leases.grant(options).catch((error: unknown) => {
-      // The grant may have been applied despite the error, so revoke the lease in the background. If the
-      // revocation fails too, the lease expires by itself.
-      void this.#trackPending(Promise.allSettled([this.#revokeIfGranted(error)]));
+    const isIdReusable = options.id !== undefined;
+    const granted = await this.#leases.grant(options).catch((error: unknown) => {
+      if (mayBeResolved(error)) {
+        void this.#revokeIfGranted(error, { ttlMs: options.ttlMs, sentAt, isIdReusable });
+      }
       throw error;
     });
-    const lease: Lease = new Lease(
-      { id, ttlMs, sentAt },
-      {
-        now: () => this.#calls.driver.instant(),
-        schedule: (delayMs, run) => this.#calls.driver.schedule(delayMs, run),
-        notify: (run) => this.#calls.outsideTransact(run),
-        renew: (...call) => this.#leases.renew(...call),
-        revoke: (_, limits) => this.#trackPending(this.#revoke(lease, limits)),
-        // Do not revoke later if the application chose the ID. It may grant that ID again, and the late
-        // revocation would then delete the new lease.
-        revokeLater: options.id === undefined ? () => void this.#revokeEventually(lease) : () => {},
-        ended: (ended) => {
-          this.#renewing.delete(ended);
-          if (this.#renewing.size === 0) this.#cancelCheck?.();
-        },
+    return this.#startRenewing({ ...granted, sentAt, isIdReusable });
+  }
+
+  /** The cluster must have confirmed the grant. */
+  #startRenewing({ isIdReusable, ...granted }: GrantTerms & LeaseGrantInfo): Lease {
+    const lease: Lease = new Lease(granted, {
+      now: () => this.#calls.driver.instant(),
+      schedule: (delayMs, run) => this.#calls.driver.schedule(delayMs, run),
+      notify: (run) => this.#calls.outsideTransact(run),
+      renew: (...call) => this.#leases.renew(...call),
+      revoke: (_, limits) => this.#trackPending(this.#revoke(lease, limits)),
+      revokeLater: () => {
+        if (!isIdReusable) void this.#retryInBackground(() => this.#revoke(lease, untraced({})));
       },
-    );
+      ended: (ended) => {
+        this.#renewing.delete(ended);
+        if (this.#renewing.size === 0) this.#cancelCheck?.();
+      },
+    });
     this.#renewing.add(lease);
     if (this.#renewing.size === 1 || this.#checkIntervalMs !== CHECK_INTERVAL_MS) {
       this.#scheduleClockCheck(CHECK_INTERVAL_MS);
@@ -124,18 +244,18 @@ export class LeaseRenewer {
   }
 
   /**
-   * Retries a revocation that has failed during an outage. Cluster time pauses during the outage, so the
-   * lease survives it. Without the retry, a released lock would block other clients for up to a TTL
+   * Retries a step of a revocation that has failed during an outage. Cluster time pauses during the outage,
+   * so the lease survives it. Without the retry, a released lock would block other clients for up to a TTL
    * afterwards.
    */
-  async #revokeEventually(lease: Lease): Promise<void> {
+  async #retryInBackground(step: () => Promise<unknown>): Promise<void> {
     const { driver } = this.#calls;
     const { clusterId } = driver.status();
     let shouldRetry = true;
     while (shouldRetry) {
       await this.#calls.pause(REVOKE_RETRY_DELAY_MS, { timeoutMs: REVOKE_RETRY_DELAY_MS, signal: undefined });
       if (this.isClosing || driver.status().clusterId !== clusterId) return;
-      shouldRetry = await this.#revoke(lease, untraced({})).then(() => false, isTransient);
+      shouldRetry = await step().then(() => false, isTransient);
     }
   }
 
@@ -151,12 +271,33 @@ export class LeaseRenewer {
     });
   }
 
-  /** Looks up whether a grant that failed with `error` was applied after all, and if so revokes its lease. */
-  async #revokeIfGranted(error: unknown): Promise<void> {
-    const limits = this.#calls.limits(untraced({}));
-    const write = await resolveWrite(this.#calls.driver, parseWriteId(error), limits);
-    const result = write.outcome === 'applied' ? write.result : undefined;
-    if (result !== undefined && 'lease' in result) await this.#leases.revoke(result.lease, limits);
+  /** Looks up whether a grant that has failed with `error` was applied after all. */
+  async #find(error: QuorateError, terms: GrantTerms, options: CallOptions): Promise<Lease | undefined> {
+    try {
+      const write = await resolveWrite(this.#calls.driver, parseWriteId(error), this.#calls.limits(options));
+      const result = write.outcome === 'applied' ? write.result : undefined;
+      return result !== undefined && 'lease' in result
+        ? this.#startRenewing({ ...terms, id: result.lease })
+        : undefined;
+    } catch (failure) {
+      if (QuorateError.is(failure) && OUTCOME_DISCARDED.has(failure.code)) return undefined;
+      throw failure;
+    }
+  }
+
+  /**
+   * Revokes the lease of a grant that has failed with `error`, and continues in the background in an outage.
+   * It asks for the outcome first, because the ID may be that of another client's lease. Never rejects.
+   */
+  async #revokeIfGranted(error: QuorateError, terms: GrantTerms): Promise<void> {
+    // While the request is pending, the session keeps the outcome, however many writes follow.
+    const limits = untraced({ timeoutMs: terms.isIdReusable ? undefined : MAX_TIMER_MS });
+    const revoke = async (): Promise<void> => await (await this.#find(error, terms, limits))?.end();
+    try {
+      await this.#trackPending(revoke());
+    } catch (failure) {
+      if (isTransient(failure) && !terms.isIdReusable) void this.#retryInBackground(revoke);
+    }
   }
 
   /**
@@ -185,6 +326,11 @@ export class LeaseRenewer {
   async #waitForPending(): Promise<void> {
     while (this.#pending.size > 0) await Promise.allSettled(this.#pending);
   }
+}
+
+/** Whether a write has an unknown outcome that its session can look up. */
+function mayBeResolved(error: unknown): error is QuorateError {
+  return QuorateError.is(error) && error.details.operation !== undefined;
 }
 
 async function revokeOnClose(lease: Lease): Promise<void> {

@@ -92,6 +92,9 @@ export class Lease implements AsyncDisposable {
     this.ttlMs = ttlMs;
     this.#context = context;
     this.#sentAt = sentAt;
+    if (this.remainingMs === 0) {
+      this.#failure = new QuorateError('TIMEOUT', 'its grant took longer than its TTL');
+    }
     this.#scheduleRenewal(this.#untilRenewalMs);
   }
 
@@ -244,6 +247,10 @@ export class Lease implements AsyncDisposable {
     this.#failure = failure;
     if (!this.checkLost()) this.#scheduleRenewal(this.ttlMs / RETRIES_PER_TTL);
   }
+}
+
+export function isLeaseGone(error: unknown): boolean {
+  return QuorateError.is(error) && error.code === 'LEASE_NOT_FOUND';
 }
 
 function notRenewedError(id: bigint, cause: QuorateError | null): QuorateError {

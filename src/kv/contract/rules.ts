@@ -23,6 +23,8 @@ export interface Rules {
   readonly findShare: (workers: QueueWorkers, taker: Taker) => Generator<unknown, number | null>;
   /** Whether a take wakes workers for the jobs that it leaves. */
   readonly wakesForRemainingJobs: boolean;
+  /** Whether a write is executed behind a predecessor that has failed with LEASE_EXISTS. */
+  readonly followsCollidingGrant: boolean;
 }
 
 /** The worker that sends a take. */

@@ -14,6 +14,7 @@ export const LEVEL_0_3_RULES: Rules = {
   chooseWorkers: chooseLeastBusy,
   findShare,
   wakesForRemainingJobs: true,
+  followsCollidingGrant: true,
 };
 
 function* chooseLeastBusy(

@@ -15,6 +15,7 @@ import type {
 } from '../contract/operation-and-query-types.ts';
 import { isSameOwner } from '../contract/principal.ts';
 import type { CommittedRequest, QueryContext } from '../contract/request.ts';
+import type { Rules } from '../contract/rules.ts';
 import type { StateWithTables } from '../entry/apply-progress.ts';
 import { MAX_SESSION_TTL_MS, type SessionTable, type StoredSession } from './session-table.ts';
 
@@ -27,7 +28,7 @@ type SessionTableState = StateWithTables<{ readonly sessions: SessionTable }>;
  * for its response in bytes: it must then be executed, and its response stored.
  */
 export function admitToSession(
-  state: SessionTableState,
+  state: SessionTableState & { readonly rules: Rules },
   request: CommittedRequest,
 ): OperationResponse | number {
   const { sequence, order } = request;
@@ -45,7 +46,7 @@ export function admitToSession(
     return failureResponse(state, { code: 'TOO_MANY_UNACKNOWLEDGED', acknowledgedThrough });
   }
   if (order === undefined) return roomBytes;
-  if (!order.predecessors.every((distance) => wasExecuted(session, sequence - distance))) {
+  if (!order.predecessors.every((distance) => wasExecuted(session, sequence - distance, state.rules))) {
     return failureResponse(state, { code: 'OUT_OF_ORDER' });
   }
   for (const distance of order.canceled) sessions.cancel(session.id, sequence - distance);
@@ -56,10 +57,15 @@ export function admitToSession(
  * Whether the session stores the final response to this write. An acknowledged number does not count, because
  * a client also acknowledges the numbers of rejected writes, which it retries with new ones. UNAUTHENTICATED
  * does not count either, because the client logs in again and retries that write with a new number.
+ *
+ * Nor does LEASE_EXISTS: the writes behind that grant name its ID, and would use another client's lease.
+ * Their client sees the failure first, and can then send them again without this predecessor.
  */
-function wasExecuted({ responses }: StoredSession, sequence: number): boolean {
+function wasExecuted({ responses }: StoredSession, sequence: number, rules: Rules): boolean {
   const response = responses.get(sequence)?.response ?? null;
-  return response !== null && (response.type !== 'failure' || response.failure.code !== 'UNAUTHENTICATED');
+  if (response?.type !== 'failure') return response !== null;
+  const { code } = response.failure;
+  return code !== 'UNAUTHENTICATED' && (code !== 'LEASE_EXISTS' || rules.followsCollidingGrant);
 }
 
 /**

@@ -18,5 +18,6 @@ export const RULES: Readonly<Record<RulesName, Rules>> = {
     chooseWorkers: chooseLongestIdle,
     findShare: findEqualShare,
     wakesForRemainingJobs: true,
+    followsCollidingGrant: false,
   },
 };

@@ -25,6 +25,8 @@ export interface WriteScope {
   readonly parts: readonly ScopePart[];
   /** Whether the write deletes keys and stores none, so that it can free space in a full store. */
   readonly onlyDeletes: boolean;
+  /** The lease that the write attaches a key to; the first, if there are several. */
+  readonly lease?: bigint | undefined;
 }
 
 /** This character is no byte value, so it sorts after every key. */
@@ -41,8 +43,8 @@ export function writeScopeOf(operation: Operation): WriteScope {
     deletes ||= touched.does === 'delete';
     stores ||= touched.does === 'write';
   }
-  addLeases(operation, parts);
-  return { parts: union(parts), onlyDeletes: deletes && !stores };
+  const lease = addLeases(operation, parts);
+  return { parts: union(parts), onlyDeletes: deletes && !stores, lease };
 }
 
 function toScopePart({ key, end: rangeEnd = null, isPrefix }: TouchedKeys): ScopePart {
@@ -55,15 +57,21 @@ function singleKey(key: string): ScopePart {
   return { start: key, end: `${key}\0`, isKey: true };
 }
 
-function addLeases(step: Operation | TxnStep, parts: ScopePart[]): void {
+/** Adds the parts for the leases that the step names. Returns the first lease that it attaches a key to. */
+function addLeases(step: Operation | TxnStep, parts: ScopePart[]): bigint | undefined {
   if (step.type === 'txn') {
-    for (const each of [...step.do, ...step.otherwise]) addLeases(each, parts);
-  } else if ((step.type === 'leaseGrant' || step.type === 'leaseRevoke') && step.id !== 0n) {
+    const leases = [...step.do, ...step.otherwise].map((each) => addLeases(each, parts));
+    return leases.find((lease) => lease !== undefined);
+  }
+  if (step.type === 'put' && typeof step.lease === 'bigint') {
+    parts.push(singleKey(`${ABOVE_ALL_KEYS}${step.lease}/${toLatin1(step.key)}`));
+    return step.lease;
+  }
+  if ((step.type === 'leaseGrant' || step.type === 'leaseRevoke') && step.id !== 0n) {
     const start = `${ABOVE_ALL_KEYS}${step.id}/`;
     parts.push({ start, end: start + ABOVE_ALL_KEYS });
-  } else if (step.type === 'put' && typeof step.lease === 'bigint') {
-    parts.push(singleKey(`${ABOVE_ALL_KEYS}${step.lease}/${toLatin1(step.key)}`));
   }
+  return undefined;
 }
 
 /** Returns the same keys as sorted parts, of which no two overlap or touch. */

@@ -68,7 +68,10 @@ export function stepRequest(
     return rejectRequest(state, { code: 'TOO_MANY_UNACKNOWLEDGED', acknowledgedThrough });
   }
   const { predecessors = [], canceled = [] } = request.order ?? {};
-  if (predecessors.some((distance) => !storedResponse(session, sequence - distance))) {
+  const blocks = (response: OperationResponse | null | undefined): boolean =>
+    !response ||
+    (state.rules === '0.4' && response.type === 'failure' && response.failure.code === 'LEASE_EXISTS');
+  if (predecessors.some((distance) => blocks(storedResponse(session, sequence - distance)))) {
     return rejectRequest(state, { code: 'OUT_OF_ORDER' });
   }
   const { state: after, response } = stepWithinLimits(state, operation, context);

@@ -150,7 +150,7 @@ export const QUEUES: readonly Mutant[] = [
     effect:
       'A worker that stops during a burst of its client loses its outcomes, and finished jobs run again.',
     file: 'src/client/engine/queues/send-queues.ts',
-    find: 'isWorkerRequest(payload) ? 0 : request.arrival',
+    find: 'mayHaveOutcomes ? 0 : request.arrival',
     replace: 'request.arrival',
     detector: violates('without a fault, no finished job runs again'),
   },

@@ -160,7 +160,8 @@ export class SendQueues {
       if (!isDeadline && timeoutMs > this.progress.timeoutMs) this.progress.timeoutMs = timeoutMs;
       this.arrivals += 1;
       request.arrival = this.arrivals;
-      request.rank = isKeepAliveRequest(payload) ? -1 : isWorkerRequest(payload) ? 0 : request.arrival;
+      const mayHaveOutcomes = isWorkerRequest(payload) && request.grant === null;
+      request.rank = isKeepAliveRequest(payload) ? -1 : mayHaveOutcomes ? 0 : request.arrival;
     } else {
       this.#open.setTimer(request, request.deadline);
     }

@@ -20,7 +20,13 @@ export interface WriteId {
 
 /** What a request asks for. The kind decides how the request is routed and whether it may be repeated. */
 export type RequestPayload =
-  | { readonly kind: 'write'; readonly operation: Bytes; readonly scope: WriteScope }
+  | {
+      readonly kind: 'write';
+      readonly operation: Bytes;
+      readonly scope: WriteScope;
+      /** For the grant of a lease whose ID the SDK has chosen: that ID (pending-grants.ts). */
+      readonly grantsLease?: bigint;
+    }
   /**
    * An idempotent write, such as a lease renewal. It needs no session, because applying it twice is harmless.
    */
@@ -31,6 +37,8 @@ export type RequestPayload =
       readonly acknowledges?: WriteId;
       /** For `resolve`: the write whose outcome it asks for. */
       readonly resolves?: WriteId;
+      /** For a worker's request: the worker's lease. */
+      readonly lease?: bigint;
     }
   | {
       readonly kind: 'read';
@@ -44,7 +52,7 @@ export type RequestPayload =
    */
   | { readonly kind: 'connect' };
 
-export function writePayload(operation: Operation): RequestPayload {
+export function writePayload(operation: Operation): Extract<RequestPayload, { kind: 'write' }> {
   return { kind: 'write', operation: encodeOperation(operation), scope: writeScopeOf(operation) };
 }
 

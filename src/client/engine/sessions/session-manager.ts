@@ -16,6 +16,7 @@ import { QuorateError } from '../../../wire/errors.ts';
 import type { OperationResponse } from '../../../wire/messages/client-protocol.ts';
 import { errorFromFailure } from '../../../wire/messages/failure-to-error.ts';
 import { encodeOperation } from '../../../wire/operations/operation-codec.ts';
+import { random62Bits } from '../rules/random-bits.ts';
 import type { RequestPayload } from '../rules/request-payload.ts';
 import type { RandomFunction } from '../rules/retry-policy.ts';
 import {
@@ -97,15 +98,6 @@ export class SessionManager {
     this.#random = random;
     this.#retry = retry;
     this.#ttlMs = sessionTtlMs;
-  }
-
-  /**
-   * Returns 62 random bits from which the cluster derives the session id, so that other clients cannot guess
-   * the id.
-   */
-  #randomSecret(): bigint {
-    const draw = (): bigint => BigInt(Math.floor(this.#random() * 2 ** 31));
-    return (draw() << 31n) + draw();
   }
 
   get #renewalIntervalMs(): Millis {
@@ -207,7 +199,8 @@ export class SessionManager {
     const operation = encodeOperation({
       type: 'sessionOpen',
       ttlMs: this.#ttlMs,
-      secret: this.#randomSecret(),
+      // The cluster derives the session id from the secret, so that other clients cannot guess the id.
+      secret: random62Bits(this.#random),
     });
     const request = this.#requests.submit(
       { kind: 'repeat', operation },

@@ -65,6 +65,11 @@ export function queueFullError(): QuorateError {
   return withoutStackTrace(() => new QuorateError('OVERLOADED', message, { details }));
 }
 
+/** The error is transient, because the grant may turn out to have been applied. */
+export function grantFailedError(): QuorateError {
+  return new QuorateError('UNAVAILABLE', 'the grant of the lease has failed', { outcome: 'not-applied' });
+}
+
 /** Returns the error for a call of a closed client. `failure` is set if the client has closed itself. */
 export function clientClosedError(outcome: Outcome, failure: QuorateError | null): QuorateError {
   const effect = outcome === 'unknown' ? '; the write had been sent and may still be applied' : '';

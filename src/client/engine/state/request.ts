@@ -58,6 +58,12 @@ interface WritePosition {
   round: number;
 }
 
+/** The grant of a lease whose ID the SDK has chosen (pending-grants.ts). */
+export interface LeaseGrantState {
+  readonly request: PendingRequest;
+  hasFailed: boolean;
+}
+
 export interface PendingRequest {
   readonly id: RequestId;
   readonly receiver: ResultReceiver;
@@ -100,6 +106,8 @@ export interface PendingRequest {
   bestError: QuorateError | null;
   /** The write's position in the call order. Null until it reaches the front of the send queue. */
   position: WritePosition | null;
+  /** The grant of the lease that this write uses, if it was pending when the write was submitted. */
+  grant: LeaseGrantState | null;
   /** A serial number, assigned when the request is first queued. */
   arrival: number;
   /**
@@ -107,7 +115,10 @@ export interface PendingRequest {
    * that request count as its progress, because they may now be ahead of it. Otherwise null.
    */
   retriedBehind: number | null;
-  /** The sort key in every queue: -1 for a renewal, 0 for a worker's request, and otherwise `arrival`. */
+  /**
+   * The sort key in every queue: -1 for a renewal, 0 for a worker's request that follows no grant, and
+   * otherwise `arrival`.
+   */
   rank: number;
   /**
    * The queue in which the request waits, or null. `before` and `behind` are its neighbors in that queue.
@@ -146,6 +157,7 @@ export function newRequest(
     slot: null,
     bestError: null,
     position: null,
+    grant: null,
     arrival: 0,
     retriedBehind: null,
     rank: 0,
