@@ -36,6 +36,7 @@ const EDGES = [
   ...jobs(11, 1, { minutes: 0.5, load: 'light', kinds: ['faulty-minority'] }),
   ...jobs(4_701, 1, { minutes: 0.5, load: 'light', kinds: ['paused-clients'] }),
   ...jobs(4_801, 1, { minutes: 0.5, load: 'light', kinds: ['outages'] }),
+  ...jobs(4_851, 1, { minutes: 0.5, load: 'light', kinds: ['locks'] }),
   ...jobs(4_901, 8, { minutes: 0.75, load: 'light', kinds: ['other-version', 'wrong-clock', 'slow-disk'] }),
 ];
 /** With clients of the HTTP and etcd APIs. */
@@ -55,6 +56,8 @@ const EXPIRY = [
 const IMPAIRED = jobs(1, 8, { minutes: 0.5, load: 'light', kinds: ['impaired-nodes'] });
 /** Range reads in `transact`, through faults and compactions. */
 const RANGES = jobs(4_501, 4, { minutes: 0.5, load: 'light', kinds: ['range-transactions'] });
+/** The SDK's locks, with calls that give up. */
+const LOCKS = jobs(1, 8, { minutes: 0.5, load: 'light', kinds: ['locks'] });
 /** Fleets through failovers, and expensive transactions. */
 const PROGRESS = jobs(1, 4, { minutes: 0.5, load: 'light', kinds: ['fleet', 'expensive-requests'] });
 /** Lasting faults of a minority. */
@@ -158,6 +161,15 @@ test(
     expect(tally.situations.get('range transactions compacted')).toBeGreaterThan(RANGES.length);
   },
 );
+
+test('locks are acquired under faults, and some calls give up with an unknown outcome', LONG, async () => {
+  const tally = new RunTotals();
+  for (const { result } of await pass(...LOCKS)) tally.add(result);
+  expect(tally.situations.get('locks acquired')).toBeGreaterThan(50 * LOCKS.length);
+  expect(tally.situations.get('lock calls that gave up with the outcome unknown')).toBeGreaterThan(
+    5 * LOCKS.length,
+  );
+});
 
 test('fleets reach consecutive grace periods, and expensive transactions are evaluated', LONG, async () => {
   const tally = new RunTotals();

@@ -145,6 +145,32 @@ test('0.3.0 starts with a preallocated write-ahead log whose last record is torn
   expect(node.log.join('\n')).not.toMatch(/CORRUPT|REPAIRING/u);
 });
 
+test('the SDKs of both versions share locks, elections and semaphores on a cluster of 0.3.0', async () => {
+  await using cluster = await startCluster({ main: old.main });
+  const db = await cluster.connect();
+  await using oldDb = await connectOldSdk(cluster);
+  const resources = [
+    { permits: 1, acquire: (client: Database) => client.lock('a') },
+    { permits: 1, acquire: (client: Database) => client.election('a').campaign('') },
+    { permits: 2, acquire: (client: Database) => client.semaphore('a', 2).acquire() },
+  ];
+  for (const { permits, acquire } of resources) {
+    let holderCount = 0;
+    const contend = async (client: Database): Promise<void> => {
+      for (let turn = 0; turn < 20; turn += 1) {
+        await using held = await acquire(client);
+        holderCount += 1;
+        expect(holderCount).toBeLessThanOrEqual(permits);
+        await client.increment('turns', 1, { fence: held });
+        holderCount -= 1;
+      }
+    };
+    await Promise.all([db, db, oldDb, oldDb].map(contend));
+  }
+  expect(await db.leases.limit()).toMatchObject({ leaseCount: 0 });
+  expect(await agreedState(cluster.nodes)).toMatchObject({ level: OLD_LEVEL });
+});
+
 async function connectOldSdk({ endpoints }: Cluster): Promise<Database> {
   const sdk: { readonly connect: typeof connect } = await import(path.join(old.dir, 'dist/client/index.js'));
   return await sdk.connect(endpoints);

@@ -6,6 +6,7 @@ import { CLIENT } from './client.ts';
 import { HISTORIES } from './histories.ts';
 import { KV } from './kv.ts';
 import { LEVELS } from './levels.ts';
+import { LOCKS } from './locks.ts';
 import type { Mutant } from './mutant.ts';
 import { PLACEMENT } from './placement.ts';
 import { PROGRESS } from './progress.ts';
@@ -22,6 +23,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...HISTORIES,
   ...KV,
   ...LEVELS,
+  ...LOCKS,
   ...PLACEMENT,
   ...PROGRESS,
   ...QUEUES,

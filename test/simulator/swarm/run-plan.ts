@@ -2,6 +2,7 @@
 import { AccessRun } from '../access/access-run.ts';
 import { ImportRun } from '../import/import-run.ts';
 import { failOnUnhandledRejection } from './checks/unhandled-rejections.ts';
+import { LockRun } from './locks/lock-run.ts';
 import { OrderRun } from './order/order-run.ts';
 import { PauseRun } from './order/pause-run.ts';
 import { OutageRun } from './outages/outage-run.ts';
@@ -29,6 +30,7 @@ const SCENARIOS = [
   ['paused clients', PauseRun],
   ['write order', OrderRun],
   ['outages', OutageRun],
+  ['locks', LockRun],
 ] as const;
 
 /**

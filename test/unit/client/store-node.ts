@@ -1,5 +1,7 @@
 import type { AnyQuery, Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
+import type { RulesName } from '../../../src/kv/contract/rules.ts';
 import { createStateMachine } from '../../../src/kv/index.ts';
+import { NEWEST_RULES } from '../../../src/kv/state/rules.ts';
 import { checkQuery, checkWriteRequest } from '../../../src/server/access/authorization/request-checks.ts';
 import { LeaderView } from '../../../src/server/contract/leader-view.ts';
 import { Watches } from '../../../src/server/loop/watches/watches.ts';
@@ -43,6 +45,7 @@ export class StoreNode implements AsyncDisposable {
     limits: DEFAULT_LIMITS,
   });
   clusterTimeMs = 0;
+  rules: RulesName = NEWEST_RULES;
   maxPageRecords = 2;
   progressRequestCount = 0;
   readonly queries: AnyQuery[] = [];
@@ -130,7 +133,10 @@ export class StoreNode implements AsyncDisposable {
   #applied(request: EncodedRequest, id: number): ServerMessage {
     const index = this.#machine.appliedIndex + 1;
     const { requests } = decodeEnvelope(encodeEnvelope(0, [request]));
-    const [response] = this.#machine.apply(index, this.clusterTimeMs, requests);
+    const [response] = this.#machine.applyBatch(
+      { index, term: 0 },
+      { rules: this.rules, clusterTimeMs: this.clusterTimeMs, requests },
+    );
     if (response === undefined) throw new Error('one request, one response');
     this.#turn();
     return { type: 'writeResponse', id, term: 1, response };

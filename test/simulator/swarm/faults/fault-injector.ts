@@ -232,6 +232,7 @@ export class SimulatedFaultInjector {
       case 'import':
       case 'queue':
       case 'outages':
+      case 'locks':
       case 'wrong clock':
       case 'range transactions':
       case 'fleet':

@@ -41,6 +41,8 @@ export type FaultSpec =
   | { readonly kind: 'queue' }
   /** Deadlines through full stops and quorum losses, in a run of their own (simulator/swarm/outages). */
   | { readonly kind: 'outages' }
+  /** The SDK's locks, elections and semaphores, in a run of their own (simulator/swarm/locks). */
+  | { readonly kind: 'locks' }
   /** Range reads in `transact`, in a run of their own (simulator/swarm/transact). */
   | { readonly kind: 'range transactions' }
   /** A fleet with repeated failovers and false reconnects, in a run of its own (simulator/swarm/progress). */
@@ -374,4 +376,5 @@ export const FAULT_KINDS: readonly FaultKind[] = [
   'impaired nodes',
   'wrong clock',
   'outages',
+  'locks',
 ];

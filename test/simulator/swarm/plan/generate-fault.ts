@@ -131,6 +131,7 @@ export function generateFaultSpec(
     case 'import':
     case 'queue':
     case 'outages':
+    case 'locks':
     case 'range transactions':
     case 'fleet':
     case 'expensive requests':

@@ -29,6 +29,7 @@ const PERCENT_OF = [
   ['paused clients', 0],
   ['write order', 20],
   ['outages', 20],
+  ['locks', 15],
 ] as const;
 
 export const LIFECYCLE_FAULT_KINDS: readonly FaultKind[] = PERCENT_OF.map(([kind]) => kind);
@@ -83,7 +84,8 @@ export function generateLifecycleFaults(
       kind === 'faulty minority' ||
       kind === 'paused clients' ||
       kind === 'write order' ||
-      kind === 'outages'
+      kind === 'outages' ||
+      kind === 'locks'
     ) {
       return [{ atMs: 0, forMs: 0, spec: { kind } }];
     }

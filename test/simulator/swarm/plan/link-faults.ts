@@ -100,6 +100,7 @@ export function blockedLinks(spec: FaultSpec, self: HostName, hosts: HostNames):
     case 'other version':
     case 'wrong clock':
     case 'outages':
+    case 'locks':
     case 'growth':
     case 'second init':
     case 'emptied directories':
