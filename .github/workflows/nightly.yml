@@ -115,6 +115,7 @@ jobs:
       - run: git config --system --add safe.directory '*'
       - run: npm ci --ignore-scripts
       - run: npm run bench -- --workloads all --scale 0.01 --warm-up 2 --seconds 0.5 --repeats 1
+      - run: node scripts/bench/calls.ts --rounds 1 --seconds 0 --warm-up 0
       - run: node scripts/bench/profile.ts W2 --seconds 1
       - run: node --expose-gc scripts/bench/kv.ts --keys 20000
       - run: node scripts/bench/store-size.ts --keys 20000

@@ -12,7 +12,12 @@ export function commandLineOf(checkout: string): string {
 }
 
 export async function sdkOf(checkout: string): Promise<typeof Sdk> {
-  return await import(pathToFileURL(path.join(checkout, 'dist/client/index.js')).href);
+  return await importFrom(checkout, 'client');
+}
+
+/** Imports the entry point of a directory of `dist`. */
+export async function importFrom<Exports>(checkout: string, dir: string): Promise<Exports> {
+  return await import(pathToFileURL(path.join(checkout, 'dist', dir, 'index.js')).href);
 }
 
 export async function commitOf(checkout: string): Promise<string> {

@@ -1,18 +1,17 @@
 /** `npm run bench` measures several systems in one run; see README.md. */
-import { existsSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { cpus, release, totalmem } from 'node:os';
-import path from 'node:path';
 import { parseArgs } from 'node:util';
 
-import { howToInstall, provide } from '../../test/support/engine/system-packages.ts';
-import { GO } from '../../test/support/programs/go-programs.ts';
-import { describeEtcd, newestEtcd } from '../../test/support/programs/newest-etcd.ts';
-import { commandLineOf, commitOf, THIS_CHECKOUT } from './checkout.ts';
-import type { Contender } from './contenders/contract.ts';
+import { commitOf, THIS_CHECKOUT } from './checkout.ts';
 import { etcdGenerator } from './contenders/etcd.ts';
-import { HOST_HELP, HOST_OPTIONS, hostsOf } from './contenders/hosts.ts';
-import { etcdContender, quorateIn } from './contenders/list.ts';
+import {
+  CONTENDER_HELP,
+  CONTENDER_OPTIONS,
+  type NamedContender,
+  prepareContenders,
+} from './contenders/list.ts';
 import { measure } from './measure.ts';
 import { publish, RESULTS_FILE } from './publish.ts';
 import { report, utilization } from './report.ts';
@@ -21,26 +20,12 @@ import type { Workload } from './scenarios/contract.ts';
 import { ROUNDS_PER_REPEAT, takeTurns } from './take-turns.ts';
 import { DEFAULT_WORKLOADS, WORKLOADS } from './workloads.ts';
 
-interface NamedContender {
-  readonly name: string;
-  readonly contender: Contender;
-}
-
 /** The largest share of busy windows. A single busy window does not change a median. */
 const MAX_BUSY_SHARE = 0.1;
-/**
- * Variables that are not passed on, so that all contenders run with their defaults. NODE_EXTRA_CA_CERTS alone
- * more than doubles the time of an empty Node.js program.
- */
-const TUNING = /^(?:(?:NODE|UV|MALLOC|QUORATE|ETCD)_|GLIBC_TUNABLES$|GO(?:GC|MAXPROCS|MEMLIMIT)$)/u;
 
 const HELP = `npm run bench -- [options]
 
-  --contenders LIST    quorate,etcd; or one of them
-  --baseline CHECKOUT  adds another built checkout of Quorate as a contender
-  --baseline-name TEXT what the report calls that checkout: its commit
-  --etcd PROGRAM       measures this etcd instead of the newest one of Debian
-${HOST_HELP}
+${CONTENDER_HELP}
   --workloads LIST     those with * below; or all
   --repeats N          3; throughput is measured in ${ROUNDS_PER_REPEAT} rounds for each
   --seconds S          measurement duration: 3; a turn of a throughput workload lasts at most 1
@@ -57,11 +42,7 @@ ${WORKLOADS.map((each) => `  ${DEFAULT_WORKLOADS.includes(each) ? '*' : ' '} ${e
 
 const { values: flags } = parseArgs({
   options: {
-    contenders: { type: 'string', default: 'quorate,etcd' },
-    baseline: { type: 'string' },
-    'baseline-name': { type: 'string' },
-    etcd: { type: 'string' },
-    ...HOST_OPTIONS,
+    ...CONTENDER_OPTIONS,
     workloads: { type: 'string', default: DEFAULT_WORKLOADS.map((each) => each.name).join(',') },
     repeats: { type: 'string', default: '3' },
     seconds: { type: 'string', default: '3' },
@@ -83,7 +64,6 @@ if (flags.publish && flags.baseline !== undefined) {
   throw new Error('the published page has no column for --baseline');
 }
 
-const hosts = hostsOf(flags);
 const jsonFile = flags.json ?? (flags.publish ? RESULTS_FILE : undefined);
 // Read first, because the run may overwrite this file.
 const kept = flags.rest === undefined ? undefined : await readRun(flags.rest);
@@ -139,11 +119,8 @@ function keep(result: Run) {
 }
 
 async function measureAll() {
-  for (const name of Object.keys(process.env)) if (TUNING.test(name)) delete process.env[name];
   const workloads = chooseWorkloads();
-  const contenders = await chooseContenders();
-  const missing = await provide(GO, (line) => process.stderr.write(`${line}\n`));
-  if (missing.length > 0) throw new Error(howToInstall(missing));
+  const contenders = await prepareContenders(flags);
   // Compiled now, so that no cluster waits for it.
   await etcdGenerator();
   const result: Run = {
@@ -213,33 +190,4 @@ function chooseWorkloads() {
   if (unknown !== undefined) throw new Error(`no workload ${unknown}; --help lists them`);
   const ofEtcd = WORKLOADS.flatMap(({ name, forEtcd }) => (names.includes(name) ? (forEtcd ?? []) : []));
   return WORKLOADS.filter(({ name }) => names.includes(name) || ofEtcd.includes(name));
-}
-
-async function chooseContenders(): Promise<NamedContender[]> {
-  const chosen = await Promise.all(
-    flags.contenders.split(',').map(async (name) => ({ name, contender: await contenderNamed(name) })),
-  );
-  if (flags.baseline === undefined) return chosen;
-  const checkout = path.resolve(flags.baseline);
-  if (!existsSync(commandLineOf(checkout))) {
-    throw new Error(`${checkout} is not built; run npm run build there`);
-  }
-  const about = `Quorate at ${flags['baseline-name'] ?? (await commitOf(checkout))}, with its SDK`;
-  return chosen.toSpliced(1, 0, { name: 'baseline', contender: quorateIn(checkout, about, hosts) });
-}
-
-async function contenderNamed(name: string) {
-  if (name === 'quorate') return quorateIn(THIS_CHECKOUT, 'Quorate, with its SDK', hosts);
-  if (name === 'etcd') return etcdContender(await chooseEtcd(), hosts);
-  throw new Error(`no contender ${name}; there are quorate and etcd`);
-}
-
-async function chooseEtcd() {
-  const etcd = await (flags.etcd === undefined ? newestEtcd() : describeEtcd(path.resolve(flags.etcd)));
-  if (etcd.whyNotNewest !== undefined) {
-    process.stderr.write(
-      `warning: only the installed etcd ${etcd.version} can be measured: ${etcd.whyNotNewest}\n`,
-    );
-  }
-  return etcd;
 }
