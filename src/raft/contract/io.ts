@@ -295,8 +295,8 @@ export interface RaftOptions {
   readonly maxUncommittedBytes: number;
   /**
    * Size of the in-memory cache of the newest entries, in bytes. Older entries are evicted once they are
-   * durable and applied, and read from disk when needed. A node that does not lead uses a quarter of this
-   * size, and a leader without peers caches no applied entries.
+   * durable and applied, and read from disk when needed. A node uses only a quarter of this size, unless it
+   * leads and a peer lacks the entries. A leader without peers caches no applied entries.
    */
   readonly maxTailBytes: number;
   /** Returns a uniformly distributed 32-bit unsigned integer. The caller seeds it. */

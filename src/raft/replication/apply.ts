@@ -92,11 +92,15 @@ export function onEntriesFetchedForApply(core: RaftState, entries: readonly Entr
 }
 
 /**
- * Evicts applied entries, which are also durable, from memory, down to `maxTailBytes`. A node that does not
- * lead keeps only a quarter of that, because it replicates no entries. If it is elected, it reads older
- * entries from disk. A leader without peers keeps none.
+ * Evicts applied entries, which are also durable, from memory, down to a quarter of `maxTailBytes`. A leader
+ * keeps up to all of it while a peer lacks the entries, and a leader without peers keeps none. Older entries
+ * are read from disk.
  */
 export function evictAppliedEntries({ log, lastApplied, options, role }: RaftState): void {
-  if (role.kind !== 'leader') log.evictCachedEntries(lastApplied, options.maxTailBytes / 4);
-  else log.evictCachedEntries(lastApplied, role.peers.size === 0 ? 0 : options.maxTailBytes);
+  let replicated = lastApplied;
+  if (role.kind === 'leader') {
+    log.evictCachedEntries(lastApplied, role.peers.size === 0 ? 0 : options.maxTailBytes);
+    for (const peer of role.peers.values()) replicated = Math.min(replicated, peer.matchIndex);
+  }
+  log.evictCachedEntries(replicated, options.maxTailBytes / 4);
 }

@@ -179,13 +179,19 @@ test('a follower that lags far behind catches up with entries that the leader re
   expect(cluster.applied('C')).toEqual(cluster.applied('A'));
 });
 
-test('a follower keeps less of the log in memory than the leader', () => {
+test('the leader keeps more of the log in memory than a follower only while a peer lacks it', () => {
   const cluster = new Cluster('ABC', { maxTailBytes: 1_000 }).start();
   cluster.run(300);
+  cluster.cut('A-C', 'B-C');
   cluster.propose('A', ...Array.from({ length: 50 }, () => 'x'));
   cluster.settle();
   expect(cluster.status('A').tailBytes).toBeGreaterThan(900);
-  for (const name of ['B', 'C']) expect(cluster.status(name).tailBytes).toBeLessThanOrEqual(250);
+  expect(cluster.status('B').tailBytes).toBeLessThanOrEqual(250);
+  cluster.heal();
+  cluster.run(100);
+  cluster.propose('A', 'x');
+  cluster.settle();
+  for (const name of ['A', 'B', 'C']) expect(cluster.status(name).tailBytes).toBeLessThanOrEqual(250);
 });
 
 test('a leader without peers keeps no applied entries in memory', () => {
