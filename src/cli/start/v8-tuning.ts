@@ -14,11 +14,15 @@
  * kernel kills a process that uses too much memory, even if that memory is garbage.
  *
  * Only allocation makes V8 collect, so a quiet node would keep the memory of compacted history indefinitely.
- * This file therefore also starts a collection periodically, as the Go runtime does.
+ * This file therefore also starts a collection periodically, as the Go runtime does, and then releases the
+ * memory that `malloc` has free.
  */
 import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import vm from 'node:vm';
+
+import { MallocTrimmer } from './malloc-trimmer.ts';
+import { withoutWarnings } from './without-warnings.ts';
 
 const MIN_PERCENT = 25;
 const MAX_PERCENT = 700;
@@ -50,7 +54,9 @@ export function tuneV8(growthBytes: number): void {
   // Recompute the percentage after each garbage collection. Minor collections are frequent enough to keep it
   // current.
   new PerformanceObserver(letHeapGrow).observe({ entryTypes: ['gc'] });
-  setInterval(startIncrementalCollection, COLLECTION_INTERVAL_MS).unref();
+  const trimmer = new MallocTrimmer();
+  const releaseMemory = (): void => void collectIncrementally().then(() => trimmer.trimIfIdle());
+  setInterval(releaseMemory, COLLECTION_INTERVAL_MS).unref();
 }
 
 /**
@@ -67,22 +73,17 @@ export function collectGrpcGarbage(countCalls: () => number): void {
     if (countCalls() - collectedCalls < minHeapBytes / HEAP_BYTES_PER_CALL) return;
     collectedCalls = countCalls();
     minHeapBytes = Infinity;
-    startIncrementalCollection();
+    void collectIncrementally();
   }).observe({ entryTypes: ['gc'] });
 }
 
 /**
- * Starts a full garbage collection that marks the heap concurrently. Node.js offers that only as a side
+ * Runs a full garbage collection that marks the heap concurrently. Node.js offers that only as a side
  * effect of `measureMemory`; `gc()` would block the event loop for the whole collection. That function is
  * experimental, so a later Node.js may lack it.
  */
-function startIncrementalCollection(): void {
-  // The function's ExperimentalWarning is of no use to an operator.
-  // oxlint-disable-next-line typescript/unbound-method -- only saved and restored
-  const emitWarning = process.emitWarning;
-  process.emitWarning = () => {};
-  vm.measureMemory?.({ execution: 'eager' }).catch(() => {});
-  process.emitWarning = emitWarning;
+async function collectIncrementally(): Promise<void> {
+  await withoutWarnings(() => vm.measureMemory?.({ execution: 'eager' }).catch(() => {}));
 }
 
 /** Returns the percentage by which a heap of `usedBytes` may grow before the next full garbage collection. */

@@ -6,9 +6,17 @@ export interface ProcessStats {
   readonly residentBytes: number;
   readonly heapBytes: number;
   readonly loopBusySeconds: number;
+  readonly mallocTrimSeconds: number;
   readonly startedAtSeconds: number;
   /** null if the system does not tell. */
   readonly openFiles: number | null;
+}
+
+let mallocTrimMs = 0;
+
+/** Counts a pause in which `quorate start` has released free memory. */
+export function countMallocTrim(durationMs: number): void {
+  mallocTrimMs += durationMs;
 }
 
 export function readProcessStats(): ProcessStats {
@@ -19,6 +27,7 @@ export function readProcessStats(): ProcessStats {
     residentBytes: rss,
     heapBytes: heapUsed,
     loopBusySeconds: performance.eventLoopUtilization().active / 1_000,
+    mallocTrimSeconds: mallocTrimMs / 1_000,
     startedAtSeconds: performance.timeOrigin / 1_000,
     openFiles: countOpenFiles(),
   };

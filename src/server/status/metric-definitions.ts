@@ -381,6 +381,12 @@ export const NATIVE_METRICS: readonly MetricDefinition[] = [
     value: ({ process }) => process.loopBusySeconds,
   },
   {
+    name: 'quorate_malloc_trim_seconds_total',
+    type: 'counter',
+    help: 'Event loop time that an idle node has spent returning free memory to the operating system.',
+    value: ({ process }) => process.mallocTrimSeconds,
+  },
+  {
     name: 'quorate_stage_seconds_total',
     type: 'counter',
     help:
