@@ -17,9 +17,9 @@ export const ROOT = path.resolve(import.meta.dirname, '../..');
 
 /**
  * Runs esbuild, and ends each file with the licenses of what it contains. The comment begins with `/*!`, so
- * that the bundlers of users keep it.
+ * that the bundlers of users keep it. `edit` changes the code of each file before it is written.
  */
-export async function bundle(options: BuildOptions): Promise<Bundle> {
+export async function bundle(options: BuildOptions, edit = (code: string) => code): Promise<Bundle> {
   const { metafile, outputFiles } = await build({
     absWorkingDir: ROOT,
     logLevel: 'warning',
@@ -36,7 +36,7 @@ export async function bundle(options: BuildOptions): Promise<Bundle> {
   for (const { path: file, text } of outputFiles) {
     await mkdir(path.dirname(file), { recursive: true });
     const mode = text.startsWith('#!') ? 0o755 : 0o644;
-    await writeFile(file, text + (await licenseComment(inputsByFile.get(file) ?? [])), { mode });
+    await writeFile(file, edit(text) + (await licenseComment(inputsByFile.get(file) ?? [])), { mode });
   }
   return { files: [...inputsByFile.keys()], inputs: [...inputsByFile.values()].flat() };
 }

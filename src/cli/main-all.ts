@@ -2,4 +2,4 @@
 import { addAllCommands } from './program.ts';
 import { runProcess } from './run-process.ts';
 
-await runProcess(addAllCommands);
+void runProcess(addAllCommands);

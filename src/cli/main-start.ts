@@ -2,4 +2,4 @@
 import { runProcess } from './run-process.ts';
 import { addStartCommand } from './start/command.ts';
 
-await runProcess((program, { io, setExitCode }) => void addStartCommand(program, io, setExitCode));
+void runProcess((program, { io, setExitCode }) => void addStartCommand(program, io, setExitCode));

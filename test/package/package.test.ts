@@ -88,7 +88,7 @@ test('each bundle ends with the licenses of the packages in it, and names no sou
     if (/Permission is hereby granted|Redistribution/u.test(licenses)) licensed.add(name);
   }
   const bundles = [
-    'bin/main-data.js',
+    'bin/main-client.js',
     'console/page.js',
     'console/style.css',
     'client/index.cjs',

@@ -1,15 +1,17 @@
 /**
- * Keeps the secrets of a command line out of usage errors and the process list. An argument or a flag is
- * recognized by its placeholder, so a new command needs no change here.
+ * Keeps the secrets of a command line out of usage errors and the process list. An argument is recognized by
+ * its placeholder. Flags are listed here, because a process defines only the commands that it may need.
  */
-import type { Command, Option } from 'commander';
+import type { Command } from 'commander';
 
 import { stripUrlCredentials } from '../../wire/names/endpoints.ts';
-import { collectOptions, splitLine } from './command-words.ts';
+import { splitLine } from './command-words.ts';
 import { hintForEtcdFlag } from './etcd-flags.ts';
 
 const SECRET_PLACEHOLDER = /\b(?:VALUE|TOKEN|PASSWORD)\b/u;
 const MASK = '***';
+const SECRET_FLAGS = new Set(['--access-token', '--user', '--from-user', '--to-user']);
+const URL_FLAGS = new Set(['--endpoints', '--from', '--to']);
 
 /** A short word, or a number with a unit: a mistyped command, choice or quantity, unlike a token or a key. */
 const PLAIN_WORD = /^(?=.{0,20}$)(?:[A-Z]?[a-z-]*|[A-Z]+|[-+]?(?:\d[\d.,:_ -]*[a-zA-Z]*){1,2})$/u;
@@ -42,15 +44,14 @@ export function lacksSecret(command: Command, words: readonly string[], argument
 export function maskSecrets(program: Command, words: readonly string[]): readonly string[] {
   const { command, path } = splitLine(program, words);
   if (lacksSecret(command, [], 0)) return [...path, MASK];
-  const options = Map.groupBy(collectOptions(program), ({ long }) => long);
   return words.map((word, at) => {
     const [, flag = '', attached] = /^(--[\w-]+)=(.*)$/su.exec(word) ?? [];
-    if (attached !== undefined) return `${flag}=${maskValue(options.get(flag), attached)}`;
-    return maskValue(options.get(words[at - 1] ?? ''), word);
+    if (attached !== undefined) return `${flag}=${maskValue(flag, attached)}`;
+    return maskValue(words[at - 1] ?? '', word);
   });
 }
 
-function maskValue(options: readonly Option[] = [], value: string): string {
-  if (options.some(({ flags }) => SECRET_PLACEHOLDER.test(flags))) return MASK;
-  return options.some(({ flags }) => flags.includes('<URL')) ? stripUrlCredentials(value) : value;
+function maskValue(flag: string, value: string): string {
+  if (SECRET_FLAGS.has(flag)) return MASK;
+  return URL_FLAGS.has(flag) ? stripUrlCredentials(value) : value;
 }

@@ -17,22 +17,27 @@ import { addSessionCommands } from '../session/command.ts';
 import { addCompactCommand, addResolveCommand, addTxnCommand } from '../txn/command.ts';
 import { addWatchCommand } from '../watch/command.ts';
 
+type AddDataCommand = (parent: Command, run: RunWithClient) => Command | readonly Command[];
+
+/** The functions that define the commands, by the names and aliases that each defines. */
+export const DATA_COMMANDS: Readonly<Record<string, AddDataCommand>> = {
+  'put set': addPutCommand,
+  get: addGetCommand,
+  'delete del': addDeleteCommand,
+  'scan ls': addScanCommand,
+  increment: addIncrementCommand,
+  touch: addTouchCommand,
+  history: addHistoryCommand,
+  revert: addRevertCommand,
+  watch: addWatchCommand,
+  txn: addTxnCommand,
+  lease: addLeaseCommands,
+  fence: addFenceCommands,
+  session: addSessionCommands,
+  compact: addCompactCommand,
+  resolve: addResolveCommand,
+};
+
 export function addDataCommands(parent: Command, run: RunWithClient): readonly Command[] {
-  return [
-    addPutCommand(parent, run),
-    addGetCommand(parent, run),
-    addDeleteCommand(parent, run),
-    addScanCommand(parent, run),
-    addIncrementCommand(parent, run),
-    addTouchCommand(parent, run),
-    addHistoryCommand(parent, run),
-    addRevertCommand(parent, run),
-    addWatchCommand(parent, run),
-    addTxnCommand(parent, run),
-    ...addLeaseCommands(parent, run),
-    ...addFenceCommands(parent, run),
-    ...addSessionCommands(parent, run),
-    addCompactCommand(parent, run),
-    addResolveCommand(parent, run),
-  ];
+  return Object.values(DATA_COMMANDS).flatMap((add) => add(parent, run));
 }

@@ -31,7 +31,7 @@ function untruncatedColumnWidths(lines: readonly (readonly Cell[])[]): number[] 
   const widths: number[] = [];
   for (const cells of lines) {
     cells.forEach((cell, column) => {
-      widths[column] = Math.max(widths[column] ?? 0, stringWidth(printableTextOf(cell)));
+      widths[column] = Math.max(widths[column] ?? 0, displayWidth(printableTextOf(cell)));
     });
   }
   return widths;
@@ -69,29 +69,35 @@ export function formatTableRow(
   return cells
     .map((cell, column) => {
       const text = printableTextOf(cell);
-      const cellWidth = widths[column] ?? stringWidth(text);
-      const isCut = width !== Number.POSITIVE_INFINITY && stringWidth(text) > cellWidth;
+      const cellWidth = widths[column] ?? displayWidth(text);
+      const isCut = width !== Number.POSITIVE_INFINITY && displayWidth(text) > cellWidth;
       const fitted = isCut ? truncateCell(text, cellWidth) : text;
       const styled = typeof cell === 'string' ? fitted : colorize(true, cell.style, fitted);
-      const missing = Math.max(0, cellWidth - stringWidth(fitted));
+      const missing = Math.max(0, cellWidth - displayWidth(fitted));
       return column === cells.length - 1 ? styled : styled + ' '.repeat(missing);
     })
     .join(GAP)
     .trimEnd();
 }
 
+/** In a bundle, `string-width` is loaded at its first call, which takes 50 ms. Most tables do without it. */
+function displayWidth(text: string): number {
+  return /^[ -~]*$/u.test(text) ? text.length : stringWidth(text);
+}
+
 /**
  * Splits text into graphemes, so that a character of several code points, such as a flag, is never cut in
- * two.
+ * two. It is created on first use, because that loads data of ICU.
  */
-const characters = new Intl.Segmenter();
+let characters: Intl.Segmenter | undefined;
 
 /** Shortens a cell to `cellWidth` terminal columns, with an ellipsis at the end. */
 function truncateCell(cell: string, cellWidth: number): string {
   let kept = '';
   let used = 0;
+  characters ??= new Intl.Segmenter();
   for (const { segment } of characters.segment(cell)) {
-    const width = stringWidth(segment);
+    const width = displayWidth(segment);
     if (used + width > cellWidth - 1) break;
     kept += segment;
     used += width;

@@ -3,11 +3,12 @@ import { PassThrough } from 'node:stream';
 import type { Command } from 'commander';
 import { describe, expect, test, vi } from 'vitest';
 
-import { collectOptions } from '../../../src/cli/command/command-words.ts';
+import { CLIENT_COMMANDS, clientCommandsFor } from '../../../src/cli/client-commands.ts';
+import { collectOptions, findCommand } from '../../../src/cli/command/command-words.ts';
 import { maskSecrets } from '../../../src/cli/command/secrets.ts';
-import { addDataCommands } from '../../../src/cli/data/commands.ts';
-import { DATA_COMMAND_NAMES } from '../../../src/cli/data/names.ts';
-import { buildProgram, runCli } from '../../../src/cli/program.ts';
+import { addAllCommands, buildProgram, runCli } from '../../../src/cli/program.ts';
+import { type AddCommands, createProgram } from '../../../src/cli/run-program.ts';
+import { CLIENT_COMMAND_NAMES } from '../../../src/cli/select-program.ts';
 import { getResponse, record, ScriptedNode } from '../client/scripted-node.ts';
 import { StoreNode } from '../client/store-node.ts';
 import { fakeIo } from './fake-io.ts';
@@ -231,6 +232,22 @@ test.each([
   expect(maskSecrets(program, line.split(' ')).join(' ')).toBe(shown);
 });
 
+test('the process list shows no flag with a secret, also of a command that is not defined', () => {
+  const options = collectOptions(buildProgram(fakeIo(), () => {}));
+  const secret = options.filter(({ flags }) => /\b(?:VALUE|TOKEN|PASSWORD|URL)\b/u.test(flags));
+  const line = ['lock', 'a', '--', 'quorate', ...secret.map(({ long }) => `${long}=http://a:secret@h`)];
+  const shown = maskSecrets(
+    createProgram(clientCommandsFor('lock'), fakeIo(), () => {}),
+    line,
+  );
+  expect(line).toContain('--from-user=http://a:secret@h');
+  expect(shown.filter((word) => word.includes('secret'))).toEqual([]);
+});
+
+function namesDefinedBy(add: AddCommands): readonly string[] {
+  return createProgram(add, fakeIo(), () => {}).commands.flatMap((each) => [each.name(), ...each.aliases()]);
+}
+
 describe('settings of a node', () => {
   // Guarantees: ENV-9
   test('a missing configuration file fails the start with 1, after which a supervisor tries again', async () => {
@@ -314,10 +331,27 @@ describe('settings of a node', () => {
     }
   });
 
-  test('the entry knows the name of every command for data', () => {
-    const program = buildProgram(fakeIo(), () => {}).createCommand();
-    addDataCommands(program, async () => {});
-    expect(program.commands.flatMap((each) => [each.name(), ...each.aliases()])).toEqual(DATA_COMMAND_NAMES);
+  test('the entry and the table of client commands have the names that the commands define', () => {
+    for (const [names, add] of CLIENT_COMMANDS) expect(namesDefinedBy(add)).toEqual(names.split(' '));
+    expect(namesDefinedBy(clientCommandsFor('--timeout'))).toEqual(CLIENT_COMMAND_NAMES);
+  });
+
+  test('a line that starts with a client command defines no other', () => {
+    expect(namesDefinedBy(clientCommandsFor('del'))).toEqual(['delete', 'del']);
+  });
+
+  test('a client command has the same help in both programs', async () => {
+    for (const name of CLIENT_COMMAND_NAMES) {
+      const [alone, amongAll] = [clientCommandsFor(name), addAllCommands].map((add) => {
+        const command = findCommand(
+          createProgram(add, fakeIo(), () => {}),
+          name,
+        );
+        return [command, ...(command?.commands ?? [])].map((each) => each?.helpInformation());
+      });
+      expect(alone?.[0]).toContain('Usage: quorate ');
+      expect(alone).toEqual(amongAll);
+    }
   });
 
   test('there is help for all levels of commands', async () => {
