@@ -10,11 +10,12 @@ import { IDENTITY_CODEC } from '../arguments/codec.ts';
 import type { Entry } from '../arguments/entry.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
 import type { CallOptions } from '../arguments/options.ts';
+import { readInBatches } from '../requests/batched-reads.ts';
 import { untraced } from '../requests/untraced.ts';
 import type { CoordinationContext } from './lock-handle.ts';
 import { type LockContender, toContender } from './lock-status.ts';
 import { namedCall } from './named-errors.ts';
-import { type QueueCounts, QueueStore } from './queue-store.ts';
+import { type QueueCounts, QueueStore, toQueueCounts } from './queue-store.ts';
 import { sequentialKeyText, waitQueuePrefixText } from './wait-queue.ts';
 
 const LOCK_KINDS = ['lock', 'election', 'semaphore'] as const;
@@ -107,8 +108,6 @@ const MAX_LIMIT = 1_000;
 const MAX_CONTENDERS = 20;
 /** Number of keys that one request examines for names. */
 const PAGE_KEYS = 256;
-/** Number of items whose details are read concurrently. */
-const PARALLEL_ITEMS = 32;
 
 export async function listLocks(
   context: CoordinationContext,
@@ -116,30 +115,35 @@ export async function listLocks(
   { kind: given, ...options }: ListOptions & LockKindOption,
 ): Promise<ListPage<LockSummary>> {
   const kind = checkLockKind(given);
-  return await listPage(context, names, kind, options, async (name, limits) => {
-    const prefix = waitQueuePrefixText(kind, names.fullName(kind, name));
-    const read = (dir: string, limit: number) =>
-      [{ scan: { prefix: prefix + dir }, limit }, { count: { prefix: prefix + dir } }] as const;
-    const summarize = async (
-      held: readonly Entry[],
-      holderCount: number,
-      next: readonly Entry[],
-      waitingCount: number,
-    ) => {
+  return await listPage(context, names, kind, options, async (batch, limits) => {
+    const steps = batch.map((name) => {
+      const prefix = waitQueuePrefixText(kind, names.fullName(kind, name));
+      const own =
+        kind === 'semaphore'
+          ? ([...contenderSteps(`${prefix}held/`), ...contenderSteps(`${prefix}next/`)] as const)
+          : contenderSteps(prefix);
+      return { txn: { do: own, otherwise: [] as const } };
+    });
+    const { results } = await context.store.txn({ do: steps }, limits());
+    const summaries = batch.map(async (name, at) => {
+      const [first, firstCount = 0, next, nextCount = 0] = results[at]?.results ?? [];
+      if (first === undefined || firstCount + nextCount === 0) return [];
+      // A semaphore has its waiters in a second range. In the one range of a lock, they follow the holder.
+      const holderCount = next === undefined ? 1 : firstCount;
+      const held = first.entries.slice(0, Math.min(holderCount, MAX_CONTENDERS));
       const holders = await Promise.all(held.map((entry) => toHolder(context, entry, limits())));
-      const summary = { kind, name, holders, holderCount, waiting: next.map(toContender), waitingCount };
-      return holderCount + waitingCount === 0 ? undefined : summary;
-    };
-    if (kind === 'semaphore') {
-      const steps = [...read('held/', MAX_CONTENDERS), ...read('next/', MAX_CONTENDERS)] as const;
-      const [held, holders, next, waiters] = (await context.store.txn({ do: steps }, limits())).results;
-      return await summarize(held.entries, holders, next.entries, waiters);
-    }
-    const [{ entries }, count] = (await context.store.txn({ do: read('', MAX_CONTENDERS + 1) }, limits()))
-      .results;
-    const holders = Math.min(count, 1);
-    return await summarize(entries.slice(0, 1), holders, entries.slice(1), count - holders);
+      const waiting = (next?.entries ?? first.entries.slice(1)).slice(0, MAX_CONTENDERS).map(toContender);
+      return [
+        { kind, name, holders, holderCount, waiting, waitingCount: firstCount + nextCount - holderCount },
+      ];
+    });
+    return (await Promise.all(summaries)).flat();
   });
+}
+
+/** Reads the first keys with this prefix, and counts all. */
+function contenderSteps(prefix: string) {
+  return [{ scan: { prefix }, limit: MAX_CONTENDERS + 1 }, { count: { prefix } }] as const;
 }
 
 export async function listQueues(
@@ -147,16 +151,16 @@ export async function listQueues(
   names: Names,
   options: ListOptions,
 ): Promise<ListPage<QueueSummary>> {
-  return await listPage(context, names, 'queue', options, async (name, limits) => {
-    const queue = new QueueStore(context, names.fullName('queue', name), IDENTITY_CODEC);
-    return { name, ...(await queue.counts(limits())) };
+  return await listPage(context, names, 'queue', options, async (batch, limits) => {
+    const steps = batch.map((name) => {
+      const queue = new QueueStore(context, names.fullName('queue', name), IDENTITY_CODEC);
+      return { txn: { do: queue.countSteps, otherwise: [] as const } };
+    });
+    const { results } = await context.store.txn({ do: steps }, limits());
+    return batch.map((name, at) => ({ name, ...toQueueCounts(results[at]?.results ?? []) }));
   });
 }
 
-/**
- * Deletes the holder's key if `token` holds. A waiter's token deletes nothing, because its key is not the
- * first.
- */
 export async function forceRelease(
   { store, calls }: CoordinationContext,
   names: Names,
@@ -184,20 +188,14 @@ async function listPage<Item>(
   names: Names,
   kind: LockKind | 'queue',
   options: ListOptions,
-  describe: (name: string, limits: Limits) => Promise<Item | undefined>,
+  describe: (batch: readonly string[], limits: Limits) => Promise<readonly Item[]>,
 ): Promise<ListPage<Item>> {
   const limit = Math.min(checkInteger('limit', options.limit ?? DEFAULT_LIMIT, 1), MAX_LIMIT);
   const limits = context.calls.deadline(options);
   // One name more than the limit shows whether there is another page.
   const found = await findNames(context, names, kind, { ...options, limit: limit + 1 }, limits);
   const page = found.slice(0, limit);
-  const items: Item[] = [];
-  for (let at = 0; at < page.length; at += PARALLEL_ITEMS) {
-    const described = await Promise.all(
-      page.slice(at, at + PARALLEL_ITEMS).map((name) => describe(name, limits)),
-    );
-    for (const item of described) if (item !== undefined) items.push(item);
-  }
+  const items = await Array.fromAsync(readInBatches(page, (batch) => describe(batch, limits)));
   return { items, next: found.length > limit ? page.at(-1) : undefined };
 }
 

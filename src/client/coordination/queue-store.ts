@@ -11,10 +11,12 @@ import {
 import { waitQueuePrefix } from '../../wire/keys/wait-queue-keys.ts';
 import type { TimeoutAndSignal } from '../arguments/checked-options.ts';
 import type { Codec } from '../arguments/codec.ts';
+import type { Entry } from '../arguments/entry.ts';
 import { keyText } from '../arguments/keys.ts';
 import { type KeyspaceView, ROOT_KEYSPACE_VIEW } from '../arguments/keyspace-view.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
-import type { TxnStep } from '../keyspace/txn-types.ts';
+import type { CountStep, TxnStep } from '../keyspace/txn-types.ts';
+import { MAX_BATCH_ITEMS, readInBatches } from '../requests/batched-reads.ts';
 import { checkNotAborted } from '../requests/responses.ts';
 import type { CoordinationContext } from './lock-handle.ts';
 import { JobInfo } from './queue-job.ts';
@@ -22,8 +24,19 @@ import { JobInfo } from './queue-job.ts';
 /** The number of jobs with each status: `waiting`, `delayed`, `running` and `dead`. */
 export type QueueCounts = Readonly<Record<JobStatus, number>>;
 
-/** The jobs that `list` reads concurrently. */
-const PAGE_JOBS = 32;
+/** A key of a job, in one of the queue's directories. */
+interface JobKey {
+  readonly id: string;
+  readonly entry: Entry<unknown>;
+}
+
+interface JobPages {
+  readonly after: string;
+  readonly before: string;
+  readonly size: number;
+  readonly keysOnly: boolean;
+}
+
 /** The jobs that `purge` deletes concurrently. */
 const PURGE_BATCH_JOBS = 256;
 
@@ -48,11 +61,13 @@ export class QueueStore<Out> {
     return `${this.prefix}${dir}/${id}`;
   }
 
+  /** The steps whose results `toQueueCounts` takes. */
+  get countSteps(): readonly CountStep[] {
+    return STATE_DIRECTORIES.map((dir) => ({ count: { prefix: this.key(dir) } }));
+  }
+
   async counts(limits: TimeoutAndSignal): Promise<QueueCounts> {
-    const steps = STATE_DIRECTORIES.map((dir) => ({ count: { prefix: this.key(dir) } }));
-    const { results } = await this.#keys.txn({ do: steps }, limits);
-    const [waiting = 0, suspect = 0, delayed = 0, running = 0, dead = 0] = results;
-    return { waiting: waiting + suspect, delayed, running, dead };
+    return toQueueCounts((await this.#keys.txn({ do: this.countSteps }, limits)).results);
   }
 
   async get(id: string, limits: TimeoutAndSignal): Promise<JobInfo<Out> | undefined> {
@@ -70,11 +85,24 @@ export class QueueStore<Out> {
   }
 
   async *list(status: JobStatus, after: string, limits: TimeoutAndSignal): AsyncGenerator<JobInfo<Out>> {
-    const range = { after, before: '~', size: PAGE_JOBS };
-    for await (const ids of this.#pages(directoriesOf([status]), range, limits)) {
-      for (const job of await Promise.all(ids.map((id) => this.get(id, limits)))) {
+    const range = { after, before: '~', size: MAX_BATCH_ITEMS, keysOnly: false };
+    const withPayloads = async (states: readonly JobKey[]) => {
+      const payloads = await this.#keys.getMany(
+        states.map(({ id }) => this.key('item', id)),
+        limits,
+      );
+      // A job that has ended since its state was read has no payload.
+      return states.flatMap(({ entry: state }, at) => {
+        const payload = payloads[at];
+        return payload === undefined
+          ? []
+          : [new JobInfo(payload, parseJobState(state.text()), status, state)];
+      });
+    };
+    for await (const states of this.#pages(directoriesOf([status]), range, limits)) {
+      for await (const job of readInBatches(states, withPayloads)) {
         checkNotAborted(limits.signal);
-        if (job?.status === status) yield job;
+        yield job;
       }
     }
   }
@@ -126,15 +154,15 @@ export class QueueStore<Out> {
    */
   async purge(statuses: readonly JobStatus[], limits: TimeoutAndSignal): Promise<number> {
     const prefix = this.key('item');
-    const range = { after: '', before: '0', size: PURGE_BATCH_JOBS };
+    const range = { after: '', before: '0', size: PURGE_BATCH_JOBS, keysOnly: true };
     const newest = this.#keys.scan({ prefix }, { ...limits, reverse: true, limit: 1, keysOnly: true });
     for await (const { key } of newest) range.before = `${key.slice(prefix.length)}~`;
     // Unlike its state, the payload of a job cannot move between two scans.
     const dirs = statuses.length > 1 ? ['item' as const] : directoriesOf(statuses);
     let count = 0;
     try {
-      for await (const ids of this.#pages(dirs, range, limits)) {
-        const deletions = ids.map(async (id) => {
+      for await (const page of this.#pages(dirs, range, limits)) {
+        const deletions = page.map(async ({ id }) => {
           if (await this.delete(id, statuses, 'always', limits)) count += 1;
         });
         await Promise.allSettled(deletions);
@@ -148,25 +176,33 @@ export class QueueStore<Out> {
     return count;
   }
 
-  /** Yields the job IDs in these directories, in order. */
+  /** Yields one key for each job in these directories, in the order of the IDs. */
   async *#pages(
     dirs: readonly QueueDirectory[],
-    { after, before, size }: { readonly after: string; readonly before: string; readonly size: number },
+    { after, before, size, keysOnly }: JobPages,
     limits: TimeoutAndSignal,
-  ): AsyncGenerator<readonly string[]> {
+  ): AsyncGenerator<readonly JobKey[]> {
     for (let last: string | undefined = after; last !== undefined;) {
-      const ids: string[] = [];
-      for (const prefix of dirs.map((dir) => this.key(dir))) {
+      const found = new Map<string, JobKey>();
+      const scans = dirs.map(async (dir) => {
+        const prefix = this.key(dir);
         const range = { start: `${prefix}${last}\0`, end: prefix + before };
-        for await (const { key } of this.#keys.scan(range, { ...limits, limit: size, keysOnly: true })) {
-          ids.push(key.slice(prefix.length));
+        for await (const entry of this.#keys.scan(range, { ...limits, limit: size, keysOnly })) {
+          const id = entry.key.slice(prefix.length);
+          found.set(id, { id, entry });
         }
-      }
-      const page = [...new Set(ids)].toSorted().slice(0, size);
-      yield page.filter((id) => parseStoredJobId(id) !== null);
-      last = page[size - 1];
+      });
+      await Promise.all(scans);
+      const page = [...found.values()].toSorted((a, b) => (a.id < b.id ? -1 : 1)).slice(0, size);
+      yield page.filter(({ id }) => parseStoredJobId(id) !== null);
+      last = page[size - 1]?.id;
     }
   }
+}
+
+export function toQueueCounts(counts: readonly number[]): QueueCounts {
+  const [waiting = 0, suspect = 0, delayed = 0, running = 0, dead = 0] = counts;
+  return { waiting: waiting + suspect, delayed, running, dead };
 }
 
 function directoriesOf(statuses: readonly JobStatus[]): readonly QueueDirectory[] {

@@ -8,9 +8,9 @@ import type { Entry } from '../arguments/entry.ts';
 import type { Key } from '../arguments/keys.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
 import type { CallOptions } from '../arguments/options.ts';
-import { queryAtRevision, recordsFromResponse } from '../requests/read-queries-and-pages.ts';
+import { MAX_BATCH_ITEMS, readInBatches } from '../requests/batched-reads.ts';
 import type { RequestSender } from '../requests/request-sender.ts';
-import { unwrapReadResponse } from '../requests/responses.ts';
+import { unexpectedResponse, unwrapReadResponse } from '../requests/responses.ts';
 
 /** Options of `history`. */
 export interface HistoryOptions extends CallOptions {
@@ -63,8 +63,6 @@ export interface KeyHistory<Out = Uint8Array> {
 }
 
 const DEFAULT_LIMIT = 100;
-/** Number of versions that are read concurrently. */
-const PAGE_VERSIONS = 128;
 
 export async function readHistory<Out>(
   calls: RequestSender,
@@ -80,14 +78,12 @@ export async function readHistory<Out>(
   const limits = calls.deadline(options);
   const versions: KeyVersion<Out>[] = [];
   for (;;) {
-    const page = Math.min(PAGE_VERSIONS, limit - versions.length);
+    const page = Math.min(MAX_BATCH_ITEMS, limit - versions.length);
     const query = { type: 'keyHistory', key: stored, maxRevision, limit: page } as const;
     const { result } = unwrapReadResponse('keyHistory', await calls.read(limits(), () => query));
-    const left = limits();
+    const read = (revisions: readonly number[]) => readVersions(calls, view, stored, revisions, limits());
     try {
-      versions.push(
-        ...(await Promise.all(result.revisions.map((at) => readVersion(calls, view, stored, at, left)))),
-      );
+      versions.push(...(await Array.fromAsync(readInBatches(result.revisions, read))));
     } catch (error) {
       // A compaction came between the two requests, so the node must list the revisions again.
       if (QuorateError.is(error) && error.code === 'COMPACTED') continue;
@@ -100,16 +96,23 @@ export async function readHistory<Out>(
   }
 }
 
-async function readVersion<Out>(
+async function readVersions<Out>(
   calls: RequestSender,
   view: KeyspaceView<never, Out>,
   key: Uint8Array,
-  revision: number,
+  revisions: readonly number[],
   limits: TimeoutAndSignal,
-): Promise<KeyVersion<Out>> {
-  const response = await calls.read(limits, () => queryAtRevision(revision, { type: 'get', keys: [key] }));
-  const entry = view.entryOrNone(recordsFromResponse(response)[0]);
-  return entry === undefined
-    ? { type: 'delete', revision, entry }
-    : { type: 'put', revision: entry.modRevision, entry };
+): Promise<readonly KeyVersion<Out>[]> {
+  const read = { type: 'get', keys: [key] } as const;
+  const steps = revisions.map((revision) => ({ type: 'historical', revision, read }) as const);
+  const response = await calls.read(limits, () => ({ type: 'txn', when: [], do: steps, otherwise: [] }));
+  const { results } = unwrapReadResponse('txn', response).result;
+  return revisions.map((revision, index) => {
+    const step = results[index];
+    if (step?.type !== 'historical' || step.result.type !== 'get') throw unexpectedResponse('get');
+    const entry = view.entryOrNone(step.result.records[0]);
+    return entry === undefined
+      ? { type: 'delete', revision, entry }
+      : { type: 'put', revision: entry.modRevision, entry };
+  });
 }
