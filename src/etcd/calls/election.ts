@@ -24,10 +24,10 @@ export async function campaign(
   request: MessageOf<typeof schema.CampaignRequest>,
   call: CallContext,
 ): AsyncResponse<typeof schema.CampaignResponse> {
-  const { waiter, value } = await joinQueue(request, call);
+  const joined = await joinQueue(request, call);
+  const { waiter, value } = joined;
   if (Buffer.compare(value, request.value) !== 0) await setLeaderValue(waiter, request.value, call);
-  const { header } = await waitUntilFirst(waiter, call);
-  return { header, leader: waiter };
+  return { header: await waitUntilFirst(joined, call), leader: waiter };
 }
 
 export async function proclaim(

@@ -10,9 +10,8 @@ export async function lock(
   request: MessageOf<typeof schema.LockRequest>,
   call: CallContext,
 ): Promise<PartialMessage<MessageOf<typeof schema.LockResponse>>> {
-  const { waiter } = await joinQueue({ ...request, value: new Uint8Array(0) }, call);
-  const { header } = await waitUntilFirst(waiter, call);
-  return { header, key: waiter.key };
+  const joined = await joinQueue({ ...request, value: new Uint8Array(0) }, call);
+  return { header: await waitUntilFirst(joined, call), key: joined.waiter.key };
 }
 
 export async function unlock(

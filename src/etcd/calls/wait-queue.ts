@@ -8,11 +8,11 @@
  */
 import type { Bytes } from '../../kv/contract/operation-and-query-types.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import type { CallContext } from '../contract/call-context.ts';
+import { type CallContext, responseHeader } from '../contract/call-context.ts';
 import { EtcdError, etcdError, GRPC } from '../contract/etcd-errors.ts';
 import type { PartialMessage } from '../protobuf/message.ts';
 import { toList } from '../protobuf/streamed.ts';
-import { RangeRequest, type RangeResponse } from '../schema/kv.ts';
+import { RangeRequest, type RangeResponse, type ResponseHeader } from '../schema/kv.ts';
 import { createRevisionEquals } from './kv/key-ranges.ts';
 import { executeWrite } from './kv/put-delete-compact.ts';
 import { readRange } from './kv/range.ts';
@@ -31,6 +31,13 @@ export interface Waiter {
   readonly lease: bigint;
 }
 
+interface JoinedQueue {
+  readonly waiter: Waiter;
+  readonly value: Bytes;
+  /** The header of the write that created the key, if the queue was empty. Otherwise null. */
+  readonly firstAt: PartialMessage<ResponseHeader> | null;
+}
+
 /**
  * Joins the wait queue of a lock or election by creating a key for the lease. If that key already exists,
  * returns its existing position and value. A key from a backup is rejected, like a new key for a lease from a
@@ -39,21 +46,30 @@ export interface Waiter {
 export async function joinQueue(
   { name, lease: given, value }: { readonly name: Bytes; readonly lease: bigint; readonly value: Bytes },
   call: CallContext,
-): Promise<{ readonly waiter: Waiter; readonly value: Bytes }> {
+): Promise<JoinedQueue> {
   const lease = given === 0n ? ((await grantLease({ TTL: LEASE_TTL, ID: 0n }, call)).ID ?? 0n) : given;
   const key = Buffer.concat([name, Buffer.from(`/${lease.toString(16)}`)]);
   const target = { start: key, end: null };
-  const { results, revision } = await executeWrite(call, {
+  const scan = { type: 'scan', reverse: false, keysOnly: false } as const;
+  const { results, revision, term } = await executeWrite(call, {
     type: 'txn',
     when: [createRevisionEquals(key, 0)],
-    do: [{ type: 'put', key, value, conditions: [], returnPrevious: false, lease }],
-    otherwise: [{ type: 'scan', range: target, limit: 1, reverse: false, keysOnly: false, countOnly: false }],
+    do: [
+      { type: 'put', key, value, conditions: [], returnPrevious: false, lease },
+      { ...scan, range: queueKeyRange(name), limit: 0, countOnly: true },
+    ],
+    otherwise: [{ ...scan, range: target, limit: 1, countOnly: false }],
   });
-  const [result] = results;
+  const [result, queue] = results;
   const known = result?.type === 'scan' ? result.records[0] : undefined;
   const waiter = { name, key, rev: known?.createRevision ?? revision, lease };
   if (known !== undefined && !(await isStillQueued(waiter, call))) throw etcdError('leaseNotFound');
-  return { waiter, value: known?.value ?? value };
+  const isAlone = queue?.type === 'scan' && queue.count === 1;
+  return {
+    waiter,
+    value: known?.value ?? value,
+    firstAt: isAlone ? responseHeader(call, { revision, term }) : null,
+  };
 }
 
 /** Whether the waiter's key still exists, and was created in this cluster and not restored from a backup. */
@@ -63,17 +79,21 @@ export async function isStillQueued({ key, rev }: Waiter, call: CallContext): Pr
   return result.holds;
 }
 
-/** Waits until the waiter's key is first in the wait queue. On failure, deletes the key and rejects. */
+/**
+ * Waits until the waiter's key is first in the wait queue, and returns the header of a response that shows
+ * it. On failure, deletes the key and rejects.
+ */
 export async function waitUntilFirst(
-  waiter: Waiter,
+  { waiter, firstAt }: JoinedQueue,
   call: CallContext,
-): Promise<PartialMessage<RangeResponse>> {
+): Promise<PartialMessage<ResponseHeader> | undefined> {
+  if (firstAt !== null) return firstAt;
   try {
     for (;;) {
       const found = await readQueue(waiter.name, { order: 'DESCEND', limit: 2, newest: waiter.rev }, call);
       const [own, previous] = found.kvs ?? [];
       if (own?.create_revision !== waiter.rev) throw new EtcdError(GRPC.UNKNOWN, 'mutex: session is expired');
-      if (previous?.key === undefined) return found;
+      if (previous?.key === undefined) return found.header;
       await waitUntilDeleted(previous.key, (found.header?.revision ?? 0) + 1, call);
     }
   } catch (error) {

@@ -21,6 +21,14 @@ export const ADAPTERS: readonly Mutant[] = [
     detector: { simulator: { protocols: 'all', minutes: 0.2 } },
   },
   {
+    name: 'adapter-etcd-lock-ignores-holder',
+    effect: "etcd's Lock and Campaign succeed at once although another client is ahead in the wait queue.",
+    file: 'src/etcd/calls/wait-queue.ts',
+    find: 'queue.count === 1',
+    replace: 'queue.count >= 1',
+    detector: { test: 'test/unit/etcd/wait-queue.test.ts' },
+  },
+  {
     name: 'adapter-http-condition-dropped',
     effect: 'A PUT with ifRevision is unconditional. It overwrites the write of another client.',
     file: 'src/wire/operations/key-conditions.ts',
