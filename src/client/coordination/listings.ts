@@ -10,12 +10,11 @@ import { IDENTITY_CODEC } from '../arguments/codec.ts';
 import type { Entry } from '../arguments/entry.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
 import type { CallOptions } from '../arguments/options.ts';
-import { readInBatches } from '../requests/batched-reads.ts';
 import { untraced } from '../requests/untraced.ts';
 import type { CoordinationContext } from './lock-handle.ts';
 import { type LockContender, toContender } from './lock-status.ts';
 import { namedCall } from './named-errors.ts';
-import { type QueueCounts, QueueStore, toQueueCounts } from './queue-store.ts';
+import { type QueueCounts, QueueStore } from './queue-store.ts';
 import { sequentialKeyText, waitQueuePrefixText } from './wait-queue.ts';
 
 const LOCK_KINDS = ['lock', 'election', 'semaphore'] as const;
@@ -103,11 +102,25 @@ export interface QueueSummary extends QueueCounts {
 type Names = Pick<KeyspaceView<never, unknown>, 'fullName' | 'prefixText'>;
 type Limits = () => TimeoutAndSignal;
 
+interface FoundName {
+  readonly name: string;
+  /** All keys of the name; null if they did not end within a page. Those of a queue have no values. */
+  readonly entries: readonly Entry[] | null;
+}
+
+/** The first keys with a prefix, and the number of all. */
+interface Contenders {
+  readonly entries: readonly Entry[];
+  readonly count: number;
+}
+
 const DEFAULT_LIMIT = 100;
 const MAX_LIMIT = 1_000;
 const MAX_CONTENDERS = 20;
 /** Number of keys that one request examines for names. */
 const PAGE_KEYS = 256;
+/** Number of items whose details are read concurrently. */
+const PARALLEL_ITEMS = DEFAULT_LIMIT;
 
 export async function listLocks(
   context: CoordinationContext,
@@ -115,35 +128,41 @@ export async function listLocks(
   { kind: given, ...options }: ListOptions & LockKindOption,
 ): Promise<ListPage<LockSummary>> {
   const kind = checkLockKind(given);
-  return await listPage(context, names, kind, options, async (batch, limits) => {
-    const steps = batch.map((name) => {
-      const prefix = waitQueuePrefixText(kind, names.fullName(kind, name));
-      const own =
-        kind === 'semaphore'
-          ? ([...contenderSteps(`${prefix}held/`), ...contenderSteps(`${prefix}next/`)] as const)
-          : contenderSteps(prefix);
-      return { txn: { do: own, otherwise: [] as const } };
-    });
-    const { results } = await context.store.txn({ do: steps }, limits());
-    const summaries = batch.map(async (name, at) => {
-      const [first, firstCount = 0, next, nextCount = 0] = results[at]?.results ?? [];
-      if (first === undefined || firstCount + nextCount === 0) return [];
-      // A semaphore has its waiters in a second range. In the one range of a lock, they follow the holder.
-      const holderCount = next === undefined ? 1 : firstCount;
-      const held = first.entries.slice(0, Math.min(holderCount, MAX_CONTENDERS));
-      const holders = await Promise.all(held.map((entry) => toHolder(context, entry, limits())));
-      const waiting = (next?.entries ?? first.entries.slice(1)).slice(0, MAX_CONTENDERS).map(toContender);
-      return [
-        { kind, name, holders, holderCount, waiting, waitingCount: firstCount + nextCount - holderCount },
-      ];
-    });
-    return (await Promise.all(summaries)).flat();
+  return await listPage(context, names, kind, options, async ({ name, entries }, limits) => {
+    const prefix = waitQueuePrefixText(kind, names.fullName(kind, name));
+    // A semaphore has its waiters in a second range. In the one range of a lock, they follow the holder.
+    const prefixes = kind === 'semaphore' ? [`${prefix}held/`, `${prefix}next/`] : [prefix];
+    const [first, next] =
+      entries === null
+        ? await readContenders(context, prefixes, limits())
+        : prefixes.map((each) => contendersAmong(entries, each));
+    const count = (first?.count ?? 0) + (next?.count ?? 0);
+    if (first === undefined || count === 0) return undefined;
+    const holderCount = next === undefined ? 1 : first.count;
+    const held = first.entries.slice(0, Math.min(holderCount, MAX_CONTENDERS));
+    const holders = await Promise.all(held.map((entry) => toHolder(context, entry, limits())));
+    const waiting = (next?.entries ?? first.entries.slice(1)).slice(0, MAX_CONTENDERS).map(toContender);
+    return { kind, name, holders, holderCount, waiting, waitingCount: count - holderCount };
   });
 }
 
-/** Reads the first keys with this prefix, and counts all. */
-function contenderSteps(prefix: string) {
-  return [{ scan: { prefix }, limit: MAX_CONTENDERS + 1 }, { count: { prefix } }] as const;
+function contendersAmong(all: readonly Entry[], prefix: string): Contenders {
+  const entries = all.filter(({ key }) => key.startsWith(prefix));
+  return { entries, count: entries.length };
+}
+
+/** Reads all prefixes at one revision. */
+async function readContenders(
+  { store }: CoordinationContext,
+  prefixes: readonly string[],
+  limits: TimeoutAndSignal,
+): Promise<readonly Contenders[]> {
+  const steps = prefixes.map((prefix) => {
+    const read = [{ scan: { prefix }, limit: MAX_CONTENDERS + 1 }, { count: { prefix } }] as const;
+    return { txn: { do: read, otherwise: [] as const } };
+  });
+  const { results } = await store.txn({ do: steps }, limits);
+  return results.map(({ results: [page, count = 0] }) => ({ entries: page?.entries ?? [], count }));
 }
 
 export async function listQueues(
@@ -151,13 +170,9 @@ export async function listQueues(
   names: Names,
   options: ListOptions,
 ): Promise<ListPage<QueueSummary>> {
-  return await listPage(context, names, 'queue', options, async (batch, limits) => {
-    const steps = batch.map((name) => {
-      const queue = new QueueStore(context, names.fullName('queue', name), IDENTITY_CODEC);
-      return { txn: { do: queue.countSteps, otherwise: [] as const } };
-    });
-    const { results } = await context.store.txn({ do: steps }, limits());
-    return batch.map((name, at) => ({ name, ...toQueueCounts(results[at]?.results ?? []) }));
+  return await listPage(context, names, 'queue', options, async ({ name, entries }, limits) => {
+    const queue = new QueueStore(context, names.fullName('queue', name), IDENTITY_CODEC);
+    return { name, ...(entries === null ? await queue.counts(limits()) : queue.countsAmong(entries)) };
   });
 }
 
@@ -188,15 +203,21 @@ async function listPage<Item>(
   names: Names,
   kind: LockKind | 'queue',
   options: ListOptions,
-  describe: (batch: readonly string[], limits: Limits) => Promise<readonly Item[]>,
+  describe: (found: FoundName, limits: Limits) => Promise<Item | undefined>,
 ): Promise<ListPage<Item>> {
   const limit = Math.min(checkInteger('limit', options.limit ?? DEFAULT_LIMIT, 1), MAX_LIMIT);
   const limits = context.calls.deadline(options);
   // One name more than the limit shows whether there is another page.
   const found = await findNames(context, names, kind, { ...options, limit: limit + 1 }, limits);
   const page = found.slice(0, limit);
-  const items = await Array.fromAsync(readInBatches(page, (batch) => describe(batch, limits)));
-  return { items, next: found.length > limit ? page.at(-1) : undefined };
+  const items: Item[] = [];
+  for (let at = 0; at < page.length; at += PARALLEL_ITEMS) {
+    const described = await Promise.all(
+      page.slice(at, at + PARALLEL_ITEMS).map((each) => describe(each, limits)),
+    );
+    for (const item of described) if (item !== undefined) items.push(item);
+  }
+  return { items, next: found.length > limit ? page.at(-1)?.name : undefined };
 }
 
 /**
@@ -209,29 +230,35 @@ async function findNames(
   kind: LockKind | 'queue',
   { prefix = '', after, limit }: ListOptions & { readonly limit: number },
   limits: Limits,
-): Promise<readonly string[]> {
+): Promise<readonly FoundName[]> {
   const keyPrefixOf = (name: string): string => waitQueueNamePrefix(kind, names.fullName(kind, name));
   const first = prefix === '' ? waitQueueNamePrefix(kind, names.prefixText) : keyPrefixOf(prefix);
   // `$` follows `#`, which ends a name. The surrogate stands for the byte FF, which no name contains.
   const end = `${first}\uDCFF`;
   const resumed = after === undefined ? first : `${keyPrefixOf(after)}$`;
   if (!resumed.startsWith(first)) throw invalidArgumentError('`after` must begin with `prefix`');
-  const found = new Set<string>();
+  const found = new Map<string, Entry[] | null>();
   for (let start = resumed; found.size < limit;) {
-    const scan = { scan: { start, end }, limit: PAGE_KEYS, keysOnly: true };
+    const scan = { scan: { start, end }, limit: PAGE_KEYS, keysOnly: kind === 'queue' };
     const [page] = (await store.txn({ do: [scan] }, limits())).results;
-    for (const { key } of page.entries) {
+    for (const entry of page.entries) {
+      const { key } = entry;
       const name = parseWaitQueue(key)?.name ?? '';
       const own = waitQueueNamePrefix(kind, name);
       // Any client can put a key here. One that the SDK would not have written names nothing.
       const isNamed =
         name.length > names.prefixText.length && !/\p{Surrogate}/u.test(name) && key.startsWith(`${own}#`);
-      if (isNamed) found.add(name.slice(names.prefixText.length));
+      if (isNamed) {
+        const isCutOff = page.more && entry === page.entries.at(-1);
+        const entries = found.get(name) ?? [];
+        entries.push(entry);
+        found.set(name, isCutOff ? null : entries);
+      }
       start = isNamed ? `${own}$` : `${key}\0`;
     }
     if (!page.more) break;
   }
-  return [...found];
+  return Array.from(found, ([name, entries]) => ({ name: name.slice(names.prefixText.length), entries }));
 }
 
 async function toHolder(

@@ -15,7 +15,7 @@ import type { Entry } from '../arguments/entry.ts';
 import { keyText } from '../arguments/keys.ts';
 import { type KeyspaceView, ROOT_KEYSPACE_VIEW } from '../arguments/keyspace-view.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
-import type { CountStep, TxnStep } from '../keyspace/txn-types.ts';
+import type { TxnStep } from '../keyspace/txn-types.ts';
 import { MAX_BATCH_ITEMS, readInBatches } from '../requests/batched-reads.ts';
 import { checkNotAborted } from '../requests/responses.ts';
 import type { CoordinationContext } from './lock-handle.ts';
@@ -61,13 +61,17 @@ export class QueueStore<Out> {
     return `${this.prefix}${dir}/${id}`;
   }
 
-  /** The steps whose results `toQueueCounts` takes. */
-  get countSteps(): readonly CountStep[] {
-    return STATE_DIRECTORIES.map((dir) => ({ count: { prefix: this.key(dir) } }));
+  async counts(limits: TimeoutAndSignal): Promise<QueueCounts> {
+    const steps = STATE_DIRECTORIES.map((dir) => ({ count: { prefix: this.key(dir) } }));
+    return toQueueCounts((await this.#keys.txn({ do: steps }, limits)).results);
   }
 
-  async counts(limits: TimeoutAndSignal): Promise<QueueCounts> {
-    return toQueueCounts((await this.#keys.txn({ do: this.countSteps }, limits)).results);
+  /** Like `counts`, given all keys of the queue. */
+  countsAmong(entries: readonly Entry[]): QueueCounts {
+    const prefixes = STATE_DIRECTORIES.map((dir) => this.key(dir));
+    return toQueueCounts(
+      prefixes.map((prefix) => entries.filter(({ key }) => key.startsWith(prefix)).length),
+    );
   }
 
   async get(id: string, limits: TimeoutAndSignal): Promise<JobInfo<Out> | undefined> {
@@ -200,7 +204,8 @@ export class QueueStore<Out> {
   }
 }
 
-export function toQueueCounts(counts: readonly number[]): QueueCounts {
+/** `counts` are in the order of `STATE_DIRECTORIES`. */
+function toQueueCounts(counts: readonly number[]): QueueCounts {
   const [waiting = 0, suspect = 0, delayed = 0, running = 0, dead = 0] = counts;
   return { waiting: waiting + suspect, delayed, running, dead };
 }

@@ -1,11 +1,8 @@
 /** Reads many items of unknown size with few requests. */
 import { errorCodeOf } from '../../wire/thrown.ts';
 
-/**
- * The most items in one request. Every node accepts a transaction of 128 steps. If each item is a nested
- * transaction, the steps of the largest one count too.
- */
-export const MAX_BATCH_ITEMS = 100;
+/** The most items in one request. Every node accepts a transaction of 128 steps. */
+export const MAX_BATCH_ITEMS = 128;
 
 /**
  * Yields what `read` returns for consecutive batches of `items`. If a request or its response is too large,

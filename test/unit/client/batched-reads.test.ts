@@ -44,16 +44,17 @@ test('queue.list leaves out a job that ends between the reads of its state and i
   ]);
 });
 
-test('listQueues counts the jobs of 100 queues with one request', async () => {
+test('listQueues counts separately only the jobs of a queue that a page of keys cuts off', async () => {
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
-  await Promise.all([...names(130), '129'].map((name) => db.queue(name).push('job')));
+  // A job has two keys, so the first page ends within the queue 126.
+  await Promise.all([...names(130), '126', '126'].map((name) => db.queue(name).push('job')));
+  await db.queue('001').push('later', { delayMs: 60_000 });
   const [{ items }, reads] = await withReads(store, () => db.listQueues({ limit: 200 }));
-  expect(items.map(({ name, waiting }) => [name, waiting])).toEqual(
-    names(130).map((name) => [name, name === '129' ? 2 : 1]),
+  expect(items.map(({ name, waiting, delayed }) => [name, waiting, delayed])).toEqual(
+    names(130).map((name) => [name, name === '126' ? 3 : 1, name === '001' ? 1 : 0]),
   );
-  // Two pages of keys to find the names, and two batches.
-  expect(reads).toEqual(['txn', 'txn', 'txn', 'txn']);
+  expect(reads).toEqual(['txn', 'txn', 'txn']);
 });
 
 test('listLocks reads the contenders of all locks with one request', async () => {
@@ -64,41 +65,26 @@ test('listLocks reads the contenders of all locks with one request', async () =>
   expect(items.map(({ name, holders }) => [name, holders[0]?.label])).toEqual(
     names(40).map((name) => [name, name]),
   );
-  expect(reads).toEqual(['txn', 'txn']);
+  expect(reads).toEqual(['txn']);
 });
 
-test.for([
-  {
-    kind: 'lock',
-    prefixes: ['~lock/a#'],
-    holders: ['000'],
-    holderCount: 1,
-    waiting: names(21).slice(1),
-    waitingCount: 24,
-  },
-  {
-    kind: 'semaphore',
-    prefixes: ['~semaphore/a#held/', '~semaphore/a#next/'],
-    holders: names(20),
-    holderCount: 25,
-    waiting: names(20),
-    waitingCount: 25,
-  },
-] as const)(
-  'listLocks shows the first 20 contenders of a $kind, and counts all',
-  async ({ kind, prefixes, ...expected }) => {
-    await using store = await StoreNode.start();
-    await using db = await connect(store.node.url);
-    for (const prefix of prefixes) for (const name of names(25)) store.put(prefix + name, name);
-    const { items } = await db.listLocks({ kind });
-    const labeled = items.map(({ holders, waiting, ...rest }) => ({
-      ...rest,
-      holders: holders.map(({ label }) => label),
-      waiting: waiting.map(({ label }) => label),
-    }));
-    expect(labeled).toEqual([{ kind, name: 'a', ...expected }]);
-  },
-);
+// The keys of 25 contenders fit into the page that finds the names, and those of 300 do not.
+test.for([25, 300])('listLocks shows the first 20 of %i contenders, and counts all', async (count) => {
+  await using store = await StoreNode.start();
+  await using db = await connect(store.node.url);
+  for (const prefix of ['~lock/a#', '~semaphore/a#held/', '~semaphore/a#next/']) {
+    for (const name of names(count)) store.put(prefix + name, name);
+  }
+  const list = async (kind: 'lock' | 'semaphore') =>
+    (await db.listLocks({ kind })).items.map(({ holders, holderCount, waiting, waitingCount }) => [
+      holders.map(({ label }) => label),
+      holderCount,
+      waiting.map(({ label }) => label),
+      waitingCount,
+    ]);
+  expect(await list('lock')).toEqual([[['000'], 1, names(21).slice(1), count - 1]]);
+  expect(await list('semaphore')).toEqual([[names(20), count, names(20), count]]);
+});
 
 test('history reads the versions of a page with one request', async () => {
   await using store = await StoreNode.start();
