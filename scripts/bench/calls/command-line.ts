@@ -6,7 +6,7 @@ import { PUT, RANGE, TXN } from '../../../test/support/etcd/methods.ts';
 import { newestEtcdctl } from '../../../test/support/programs/newest-etcd.ts';
 import { commandLineOf } from '../checkout.ts';
 import type { Clients, QuorateClients } from './clients.ts';
-import { type Call, fixed, type Input, sized } from './contract.ts';
+import { type Call, fixed, type Input, MAX_ATTEMPT_MS, sized } from './contract.ts';
 import { assertValue, putItems } from './steps.ts';
 
 export const COMMAND_LINE: readonly Call[] = [
@@ -67,20 +67,32 @@ export const COMMAND_LINE: readonly Call[] = [
       assert.match(await etcdctl(given, ['lease', 'grant', '600']), /granted/u);
     },
   ),
+  fixed('delete', ['node', 'commit'], async (given) => {
+    await given.db.put(given.key, given.value);
+    await quorate(given, ['delete', given.key]);
+    await assertValue(given.db, given.key, undefined);
+  }),
+  fixed('watch one past change', ['node', 'read'], async (given) => {
+    const { revision } = await given.db.put(given.key, given.value);
+    assert.ok(
+      (await quorate(given, ['watch', given.key, `--from=${revision}`, '--limit=1'])).includes(given.value),
+    );
+  }),
   fixed(
     'lock NAME -- true',
     ['node', 'commit', 'commit'],
+    (given) => holding('lock', given),
     async (given) => {
-      const revision = async () => (await given.db.getWithMetadata(given.key)).revision;
-      const before = await revision();
-      await quorate(given, ['lock', given.key, '--', 'true']);
-      assert.ok((await revision()) >= before + 2, 'the lock was not acquired and released');
-      assert.equal((await given.db.lockStatus(given.key)).holder, undefined);
-    },
-    async (given) => {
-      await etcdctl(given, ['lock', given.key, '--', 'true']);
+      const revision = async () =>
+        Number((await given.grpc.call(RANGE, { key: Buffer.from(given.key) })).header?.revision);
+      await assertTwoRevisions(revision, () => etcdctl(given, ['lock', given.key, '--', 'true']));
     },
   ),
+  fixed('elect NAME -- true', ['node', 'commit', 'commit'], (given) => holding('elect', given)),
+  fixed('queue list', ['node', 'read'], async (given) => {
+    await given.db.queue(given.key).push(given.value);
+    assert.equal(JSON.parse(await quorate(given, ['queue', 'list', given.key, '-o', 'json'])).waiting, 1);
+  }),
   fixed(
     'status',
     ['node', 'read'],
@@ -93,12 +105,28 @@ export const COMMAND_LINE: readonly Call[] = [
   ),
 ];
 
+async function holding(command: 'lock' | 'elect', given: QuorateClients & Input) {
+  const revision = async () => (await given.db.getWithMetadata(given.key)).revision;
+  await assertTwoRevisions(revision, () => quorate(given, [command, given.key, '--', 'true']));
+}
+
+/** Acquiring and releasing create one revision each. */
+async function assertTwoRevisions(revision: () => Promise<number>, command: () => Promise<unknown>) {
+  const before = await revision();
+  await command();
+  assert.ok((await revision()) >= before + 2, 'the command has not acquired and released');
+}
+
 function quorate({ checkout, address, timed }: QuorateClients & Input, args: readonly string[], input = '') {
   const env = { QUORATE_ENDPOINTS: address };
-  return timed(() => run(process.execPath, [commandLineOf(checkout), ...args], { env, input }));
+  return timed(() =>
+    run(process.execPath, [commandLineOf(checkout), ...args], { env, input, timeoutMs: MAX_ATTEMPT_MS }),
+  );
 }
 
 async function etcdctl({ address, timed }: Clients & Input, args: readonly string[], input = '') {
   const program = await newestEtcdctl();
-  return await timed(() => run(program, [`--endpoints=${address}`, ...args], { input }));
+  return await timed(() =>
+    run(program, [`--endpoints=${address}`, ...args], { input, timeoutMs: MAX_ATTEMPT_MS }),
+  );
 }

@@ -19,6 +19,9 @@ export interface Input {
   readonly record: (latencyMs: number) => void;
 }
 
+/** The time after which an attempt counts as failed, so that the run continues. */
+export const MAX_ATTEMPT_MS = 20_000;
+
 /** Prepares one call, times it, and throws unless it has done its work. */
 export type Attempt<With = Clients> = (given: With & Input) => Promise<void>;
 

@@ -8,7 +8,7 @@ import { median } from '../../../test/support/trials/figures.ts';
 import type { Instance } from '../contenders/contract.ts';
 import type { NamedContender } from '../contenders/list.ts';
 import { openEtcd, openQuorate, type QuorateClients } from './clients.ts';
-import type { Attempt, Need } from './contract.ts';
+import { type Attempt, MAX_ATTEMPT_MS, type Need } from './contract.ts';
 import { type Row, type Size, SMALL } from './rows.ts';
 
 export interface Entrant extends NamedContender {
@@ -38,7 +38,6 @@ interface Turn {
 const WARM_UP_ATTEMPTS = 32;
 /** Lets the followers finish the preparation's commit, which would otherwise delay only some of the calls. */
 const SETTLE_MS = 2;
-const MAX_ATTEMPT_MS = 20_000;
 const MAX_ROW_ATTEMPTS = 2;
 
 /** Returns the latencies by the name of the contender. */
