@@ -40,11 +40,12 @@ export function touchedKeysOf(step: Operation | TxnStep): readonly TouchedKeys[]
   if (isRead(step)) return keysTouchedByRead(step);
   if (isWrite(step)) return keysTouchedByWrite(step);
   if (step.type !== 'txn') return SPECS[step.type].uses?.(step) ?? [];
-  return [
-    ...step.when.map(({ target }) => toReadAccess(target)),
-    ...step.do.flatMap(touchedKeysOf),
-    ...step.otherwise.flatMap(touchedKeysOf),
-  ];
+  const touched = step.when.map(({ target }) => toReadAccess(target));
+  // `flatMap` would take several times as long.
+  for (const each of [...step.do, ...step.otherwise]) {
+    for (const keys of touchedKeysOf(each)) touched.push(keys);
+  }
+  return touched;
 }
 
 function keysTouchedByWrite(write: WriteOperation): readonly TouchedKeys[] {

@@ -14,6 +14,7 @@
  */
 import { mappedBytes } from '../../base/mapped-bytes.ts';
 import { MOD_REVISION_OFFSET, ROW_BYTES } from '../rows/record-layout.ts';
+import { emptyTexts } from '../tables/key-text.ts';
 
 export interface EventPage {
   readonly fields: DataView;
@@ -57,7 +58,7 @@ export function distanceToEarlierEvent(number: number, earlier: number): number 
 export function emptyPage(
   fields: DataView = new DataView(new ArrayBuffer(EVENTS_PER_PAGE * EVENT_BYTES)),
 ): EventPage {
-  return { fields, texts: Array.from<string>({ length: EVENTS_PER_PAGE }).fill(''), before: null };
+  return { fields, texts: emptyTexts(EVENTS_PER_PAGE), before: null };
 }
 
 export function emptyPreviousRecords(spareRows: DataView | null): PreviousRecords {

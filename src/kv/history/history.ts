@@ -116,6 +116,7 @@ export class KeyHistory {
    * Returns the number of the event that deleted the key; 0 if history has no record of the key as deleted.
    */
   deletionEventOf(text: string): EventNumber {
+    if (this.#orderedTombstones.size + this.#skippedTombstones.size === 0) return 0;
     const end = this.#tombstones.find(text);
     return end === undefined ? 0 : unwrapEventNumber(end, this.events.front);
   }
@@ -196,7 +197,6 @@ export class KeyHistory {
    * of the event that had deleted the key, or 0 if the key was not in the index.
    */
   takeTombstone(text: string): EventNumber {
-    if (this.#orderedTombstones.size + this.#skippedTombstones.size === 0) return 0;
     const event = this.deletionEventOf(text);
     if (event !== 0) this.#removeTombstone(text);
     return event;

@@ -13,6 +13,7 @@
 import { invariant } from '../../base/assert.ts';
 import type { Bytes, KvRecord, Revision } from '../contract/operation-and-query-types.ts';
 import { type Hash128, readHash128 } from '../digest/murmur128.ts';
+import { emptyTexts } from '../tables/key-text.ts';
 import {
   CREATE_REVISION_OFFSET,
   copyRow,
@@ -205,7 +206,8 @@ export class RecordRows implements ValueOwnerTable {
     for (const page of this.#pages) {
       if (page === null) continue;
       const released = new Set(page.released);
-      yield page.texts.filter((_, slot) => slot < page.allocatedSlots && !released.has(slot));
+      const texts = page.texts.slice(0, page.allocatedSlots);
+      yield released.size === 0 ? texts : texts.filter((_, slot) => !released.has(slot));
     }
   }
 
@@ -274,7 +276,7 @@ function emptyPage(): RecordRowPage {
   return {
     fields: new DataView(new ArrayBuffer(PAGE_ROWS * ROW_BYTES)),
     blocks: new Uint32Array(PAGE_ROWS),
-    texts: Array.from<string>({ length: PAGE_ROWS }).fill(''),
+    texts: emptyTexts(PAGE_ROWS),
     allocatedSlots: 0,
     released: [],
   };

@@ -26,8 +26,23 @@ const HIGHEST_BYTE = 0xff;
 /** Up to this length, a loop copies a key faster than a call of native code. */
 const MAX_LOOPED_LENGTH = 128;
 
+/**
+ * An array for the bytes of a short key, by its length. `String.fromCharCode` converts 16 bytes from such an
+ * array four times as fast as a Buffer does, and 48 bytes about as fast.
+ */
+const CHAR_CODES = Array.from({ length: 48 }, (_, length) => Array.from({ length }, () => 0));
+
 export function keyToLatin1(key: Bytes): string {
-  return Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString('latin1');
+  const codes = CHAR_CODES[key.length];
+  if (codes === undefined) return Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString('latin1');
+  for (let at = 0; at < codes.length; at++) codes[at] = key[at] ?? 0;
+  return String.fromCharCode(...codes);
+}
+
+/** Returns an array of `length` empty strings. `Array.from` would take ten times as long. */
+export function emptyTexts(length: number): string[] {
+  // oxlint-disable-next-line unicorn/no-new-array -- the argument is the length
+  return new Array<string>(length).fill('');
 }
 
 /**

@@ -18,8 +18,8 @@ export const ACCESS_RULES: readonly Mutant[] = [
     effect:
       'Comparisons of a transaction need no permission to read. A principal finds out hidden values by comparing.',
     file: 'src/ops/touched-keys.ts',
-    find: '...step.when.map(({ target }) => toReadAccess(target)),',
-    replace: '',
+    find: 'const touched = step.when.map(({ target }) => toReadAccess(target));',
+    replace: 'const touched: TouchedKeys[] = [];',
     detector: { test: 'test/property/server/authorization.property.test.ts' },
   },
   {
@@ -77,8 +77,8 @@ export const ACCESS_RULES: readonly Mutant[] = [
     effect:
       'The second branch of a transaction needs no permissions. A principal reads and writes everything with a comparison that fails.',
     file: 'src/ops/touched-keys.ts',
-    find: '...step.otherwise.flatMap(touchedKeysOf),',
-    replace: '',
+    find: '[...step.do, ...step.otherwise]',
+    replace: 'step.do',
     detector: { test: 'test/property/server/authorization.property.test.ts' },
   },
   {

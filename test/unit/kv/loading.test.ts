@@ -73,3 +73,13 @@ test('keys are sorted by their bytes, also if one is a prefix of others', () => 
   Array.from(sortKeys([...keys], new WorkMeter(), (key) => sorted.push(key)));
   expect(sorted).toEqual(keys.toSorted());
 });
+
+test('keys are sorted if large groups of them share prefixes of many lengths', () => {
+  const keys = Array.from({ length: 20_000 }, (_, n) => {
+    const digits = ((n * 7_919) % 20_011).toString(3);
+    return digits.replaceAll('0', '\0').replaceAll('2', '\xff'.repeat(4));
+  });
+  const sorted: string[] = [];
+  Array.from(sortKeys(keys, new WorkMeter(), (key) => sorted.push(key)));
+  expect(sorted).toEqual(keys.toSorted());
+});
