@@ -1,7 +1,7 @@
 export type * from './contract/operation-and-query-types.ts';
 export type { Principal } from './contract/principal.ts';
 export type { CommittedRequest } from './contract/request.ts';
-export type { StateRow } from './contract/state-row.ts';
+export type { NewClusterIdentity, StateRow } from './contract/state-row.ts';
 export type { StateLimits } from './cost/limits.ts';
 export { STATE_DIGEST_FORMAT } from './digest/state-hash.ts';
 export { autoCompactionRevision } from './history/compaction.ts';

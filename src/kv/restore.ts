@@ -10,10 +10,11 @@ import { invariant, unreachable } from '../base/assert.ts';
 import { IdMap } from '../base/id-map.ts';
 import { NO_LEASE } from '../ops/records.ts';
 import type { Revision } from './contract/operation-and-query-types.ts';
-import type { ScalarsRow, StateRow, TableRows } from './contract/state-row.ts';
+import type { NewClusterRow, ScalarsRow, StateRow, TableRows } from './contract/state-row.ts';
 import { STATE_LIMITS, type StateLimits } from './cost/limits.ts';
 import { EMPTY_STORE_REVISION } from './entry/apply-progress.ts';
 import { ALL_IN_MEMORY, type MemoryOptions } from './rows/memory-options.ts';
+import { resetStateForNewCluster } from './state/new-cluster.ts';
 import { KvState } from './state/state.ts';
 import { StateMachine } from './state-machine.ts';
 import { keyToLatin1 } from './tables/key-text.ts';
@@ -21,6 +22,8 @@ import { keyToLatin1 } from './tables/key-text.ts';
 export class StateRestorer {
   readonly #state: KvState;
   #scalars: ScalarsRow | null = null;
+  /** There are several if a restored cluster was backed up before its first entry, and restored again. */
+  readonly #newClusters: NewClusterRow[] = [];
   /** The revision of the last replayed change. */
   #revision: Revision = EMPTY_STORE_REVISION;
   /**
@@ -77,6 +80,9 @@ export class StateRestorer {
       case 'put':
       case 'delete':
         this.#replayHistoryRow(row);
+        break;
+      case 'newCluster':
+        this.#newClusters.push(row);
         break;
       default:
         unreachable(row);
@@ -139,6 +145,7 @@ export class StateRestorer {
     for (const [id] of this.#endedLeases) leases.remove(id);
     if (scalars.compactRevision > history.compactRevision) history.compact(scalars.compactRevision);
     this.#state.restore(scalars);
+    for (const row of this.#newClusters) resetStateForNewCluster(this.#state, row);
     return new StateMachine(this.#state);
   }
 }

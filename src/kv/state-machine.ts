@@ -15,7 +15,7 @@ import type {
 } from './contract/operation-and-query-types.ts';
 import type { Principal, SenderIdentity } from './contract/principal.ts';
 import type { CommittedBatch, CommittedRequest, PageLimits } from './contract/request.ts';
-import type { ImportProgress } from './contract/state-row.ts';
+import type { ImportProgress, NewClusterIdentity } from './contract/state-row.ts';
 import { STATE_LIMITS, type StateLimits } from './cost/limits.ts';
 import { WorkCounters } from './cost/meter.ts';
 import { type Resumable, runToCompletion } from './entry/partially-applied-entry.ts';
@@ -37,7 +37,7 @@ import { ROW_BYTES } from './rows/record-layout.ts';
 import type { ValueStorageStats } from './rows/value-blocks.ts';
 import { StateCapture } from './state/capture.ts';
 import type { RecordOrder } from './state/captured-history.ts';
-import { type ExpiredCounts, type NewClusterIdentity, resetStateForNewCluster } from './state/new-cluster.ts';
+import { type ExpiredCounts, resetStateForNewCluster } from './state/new-cluster.ts';
 import { NEWEST_RULES, RULES } from './state/rules.ts';
 import { KvState } from './state/state.ts';
 import type { DeadlineClocks } from './tables/deadline-clocks.ts';
@@ -241,11 +241,17 @@ export class StateMachine {
     return this.#state.putCount;
   }
 
+  /** The approximate size of the keys and their values. */
+  get recordBytes(): number {
+    const { records } = this.#state.tables;
+    return records.bytes + records.size * ROW_BYTES;
+  }
+
   /** The approximate size of the keys, their values, and the history that is not compacted. */
   get estimatedBytes(): number {
-    const { records, history } = this.#state.tables;
+    const { history } = this.#state.tables;
     const oldest = history.events.firstEventAfterRevision(history.compactRevision - 1);
-    return records.bytes + records.size * ROW_BYTES + history.events.bytesFrom(oldest);
+    return this.recordBytes + history.events.bytesFrom(oldest);
   }
 
   /**

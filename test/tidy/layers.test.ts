@@ -53,7 +53,11 @@ test('every import is allowed by test/tidy/layers.ts', () => {
 test('src/server holds only what a node loads', () => {
   const imports = new Map(codeFiles('src/server').map((file) => [file.path, importsOf(file)]));
   // A worker thread is started by its path, so no file imports it.
-  const entryPoints = ['src/server/index.ts', 'src/server/access/authentication/bcrypt-worker.ts'];
+  const entryPoints = [
+    'src/server/index.ts',
+    'src/server/access/authentication/bcrypt-worker.ts',
+    'src/restore/backups/hash-worker.ts',
+  ];
   const loaded = reachedFrom(entryPoints, (file) => imports.get(file)?.map(({ target }) => target) ?? []);
   expect([...imports.keys()].filter((file) => !loaded.has(file))).toEqual([]);
 });

@@ -37,15 +37,16 @@ async function restoreSourceOf(
   file: string,
   flags: RestoreFlags,
   interrupt: AbortSignal,
-): Promise<BackupSource> {
+): Promise<string | BackupSource> {
   const target = targetOf(flags);
   const { history } = flags;
   if (await isDirectory(file)) {
     return archiveSource(line, { path: file, kind: 'directory', history }, target, interrupt);
   }
   if (target.type === 'end' && history === undefined) {
-    if (file !== '-') await warnOfNewerWrites(io.stderr, file, interrupt);
-    return sourceOf(io, file, interrupt);
+    if (file === '-') return standardInputSource(io, interrupt);
+    await warnOfNewerWrites(io.stderr, file, interrupt);
+    return file;
   }
   if (file === '-') {
     throw invalidArgumentError('--revision, --time and --history require a log archive directory');
@@ -110,7 +111,11 @@ export async function restoreSnapshot(
   const restoring =
     data === undefined && backup !== null
       ? restoreNewCluster({ ...options, backup }).catch(rethrowWithOutputHint)
-      : restoreDataDirectory(io.stderr, { ...options, backup, acceptLoss: flags.acceptLoss === true });
+      : restoreDataDirectory(io.stderr, {
+          ...options,
+          backup: typeof backup === 'string' ? sourceOf(io, backup, interrupt) : backup,
+          acceptLoss: flags.acceptLoss === true,
+        });
   const made = await restoring.finally(() => line[Symbol.dispose]());
   if (made === null) return;
   const { genesis, start, directories, restored } = made;

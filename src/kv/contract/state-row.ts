@@ -13,7 +13,7 @@ import type {
 } from './operation-and-query-types.ts';
 import type { Principal } from './principal.ts';
 
-export type StateRow = ScalarsRow | TableRows[keyof TableRows];
+export type StateRow = ScalarsRow | TableRows[keyof TableRows] | NewClusterRow;
 
 export interface ScalarsRow {
   readonly type: 'scalars';
@@ -32,6 +32,28 @@ export interface ClusterOrigin {
    * Added to each generated lease or session id, so that two restores of one backup generate different ids.
    */
   readonly idOffset: bigint;
+}
+
+export interface NewClusterIdentity {
+  /** The first revision of the new cluster: above the state's, and at most `MAX_FIRST_REVISION`. */
+  readonly revision: Revision;
+  /** The id of the new cluster, in hexadecimal. */
+  readonly clusterId: string;
+  /**
+   * The whole milliseconds that have passed for expiring keys and delayed jobs; undefined if that is
+   * unknown.
+   */
+  readonly ageMs?: number | undefined;
+  /** Keys and jobs keep the time that they had left, whatever `ageMs` or a job's `runAt` is. */
+  readonly preserveTtls?: boolean | undefined;
+}
+
+/**
+ * Turns the state of the rows before it into that of a new cluster (new-cluster.ts). So a restore can append
+ * to the rows of a backup, instead of writing all records again. Exists from feature level 0.4.
+ */
+export interface NewClusterRow extends NewClusterIdentity {
+  readonly type: 'newCluster';
 }
 
 /** How far an import has come (ops/imports.ts). */

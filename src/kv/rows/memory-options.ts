@@ -42,6 +42,8 @@ export interface MemoryOptions {
    * memory.
    */
   readonly spill: { readonly budgetBytes: number; readonly cold: ColdBlockStore } | null;
+  /** True to hash values without storing them, for a state that is only checked. Reading a value then throws. */
+  readonly discardsValues?: boolean | undefined;
   /**
    * Returns the time in milliseconds, with fractions, to measure reads of `spill.cold`. They cannot be
    * estimated: a read takes microseconds from the page cache, and milliseconds from a network volume. Omit it

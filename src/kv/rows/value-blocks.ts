@@ -25,7 +25,7 @@ import type { ColdBlockHandle, ColdBlockStore, MemoryOptions } from './memory-op
 
 export type BlockNumber = number;
 
-/** The block number of an empty value, which is not stored anywhere. */
+/** The block number of an empty or discarded value, which is not stored anywhere. */
 export const NO_BLOCK: BlockNumber = 0;
 
 export interface ValueLocation {
@@ -112,6 +112,7 @@ export class ValueBlocks {
   readonly #blockBytes: number;
   readonly #cold: ColdBlockStore | null;
   readonly #budgetBytes: number;
+  readonly #discardsValues: boolean;
   readonly #blocks: (ValueBlock | null)[] = [null];
   readonly #released: BlockNumber[] = [];
   /** The blocks in memory, oldest first, except the block that is being filled. */
@@ -143,7 +144,11 @@ export class ValueBlocks {
    */
   #spillAboveBytes: number;
 
-  constructor(meter: WorkMeter, { blockBytes, spill, preciseNow = () => 0 }: MemoryOptions) {
+  constructor(
+    meter: WorkMeter,
+    { blockBytes, spill, discardsValues = false, preciseNow = () => 0 }: MemoryOptions,
+  ) {
+    this.#discardsValues = discardsValues;
     this.#preciseNow = preciseNow;
     this.#meter = meter;
     this.#blockBytes = blockBytes;
@@ -167,7 +172,7 @@ export class ValueBlocks {
    */
   add(value: Bytes): ValueLocation {
     const { length } = value;
-    if (length === 0) return NO_LOCATION;
+    if (length === 0 || this.#discardsValues) return NO_LOCATION;
     this.#meter.charge(COST_US.valueByte * length);
     this.#liveBytes += length;
     if (length > this.#openContent.length - this.#filled) {
@@ -331,7 +336,7 @@ export class ValueBlocks {
    * or history event that owns the value may call this.
    */
   release(number: BlockNumber, length: number): void {
-    if (length === 0) return;
+    if (length === 0 || this.#discardsValues) return;
     const shared = this.#sharedValue(number);
     if (shared !== null) {
       shared.owners -= 1;

@@ -14,12 +14,16 @@
  *   history     is compacted, because the changes made after the backup are missing.
  *   sessions    are closed, because the outcome of their writes in the old cluster is unknown.
  *   an import   that is still running is discarded, because its data is incomplete.
+ *
+ * Loading a snapshot with a `newCluster` row repeats these steps, and must reach the stored digest. So a change
+ * of their result needs a new kind of row.
  */
 
 import { invariant } from '../../base/assert.ts';
 import { parseQueueKey } from '../../ops/queue-records.ts';
 import { NO_LEASE } from '../../ops/records.ts';
 import type { Revision } from '../contract/operation-and-query-types.ts';
+import type { NewClusterIdentity } from '../contract/state-row.ts';
 import { runToCompletion } from '../entry/partially-applied-entry.ts';
 import { abortImport } from '../imports/import-operations.ts';
 import { latin1ToBytes } from '../tables/key-text.ts';
@@ -46,20 +50,6 @@ export function revisionFromTimestamp(timeOfDayMs: number): Revision {
 export function isPlausibleTimeOfDay(timeOfDayMs: number): boolean {
   const revision = revisionFromTimestamp(timeOfDayMs);
   return revision >= 0 && revision <= MAX_FIRST_REVISION;
-}
-
-export interface NewClusterIdentity {
-  /** The first revision of the new cluster: above the state's, and at most `MAX_FIRST_REVISION`. */
-  readonly revision: Revision;
-  /** The id of the new cluster, in hexadecimal. */
-  readonly clusterId: string;
-  /**
-   * The whole milliseconds that have passed for expiring keys and delayed jobs; undefined if that is
-   * unknown.
-   */
-  readonly ageMs?: number | undefined;
-  /** Keys and jobs keep the time that they had left, whatever `ageMs` or a job's `runAt` is. */
-  readonly preserveTtls?: boolean | undefined;
 }
 
 /** What has become due by the age of a backup. */

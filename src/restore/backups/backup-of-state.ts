@@ -30,6 +30,7 @@ export async function* encodeStateAsBackup(
   const manifest = {
     ...origin,
     restoredFrom: restoredFromOf(machine),
+    recordBytes: machine.recordBytes,
     // A restore begins a new history, so a backup needs nothing about earlier entries.
     membershipIndex: origin.last.index,
     terms: [],

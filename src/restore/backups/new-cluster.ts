@@ -2,9 +2,12 @@
  * Creates the data directories of a new cluster from a backup:
  *
  *   1  check every chunk and the digest of the backup, and load the state
- *   2  change the state into that of a new cluster (kv/state/new-cluster.ts), and write a snapshot of it
+ *   2  change the state into that of a new cluster (kv/state/new-cluster.ts)
  *   3  create a directory for each member, with a random directory id, the genesis record (cluster id and first
- *      voters), the snapshot, and a log that begins after the snapshot
+ *      voters), a snapshot of the state, and a log that begins after the snapshot
+ *
+ * If possible (`shouldCopy`), that snapshot is a copy of the backup's chunks, written during step 1, and a last
+ * row that makes a node repeat step 2. The restore then stores no values, and encodes no records.
  */
 import { randomBytes } from 'node:crypto';
 import path from 'node:path';
@@ -14,6 +17,7 @@ import type { AccessRules } from '../../kv/access/rules.ts';
 import { recordRestoreOrigin } from '../../server/event-log/restore-origin.ts';
 import { SnapshotDecoder, type StateOptions } from '../../server/maintenance/snapshots/chunks.ts';
 import type { BackupManifest } from '../../server/recovery/backup-file.ts';
+import { InitialSnapshot } from '../../server/recovery/initial-snapshot.ts';
 import {
   type RestoredCluster,
   type RestoreOptions,
@@ -21,7 +25,8 @@ import {
 } from '../../server/recovery/restored-directories.ts';
 import { type DataDirectory, openDataDirectory, type SnapshotManifest } from '../../storage/index.ts';
 import type { PeerEndpoint } from '../../transport/index.ts';
-import { withScratchFile } from '../inspection/offline-state.ts';
+import { INITIAL_FEATURE_LEVEL, LEVEL_0_4 } from '../../wire/versions.ts';
+import { WITHOUT_VALUES, withScratchFile } from '../inspection/offline-state.ts';
 import { type BackupFile, openBackup } from './read-backup.ts';
 import { StagingDirectory } from './staging-directory.ts';
 
@@ -89,29 +94,55 @@ export async function restoreWithStateOptions(
   stateOptions: StateOptions,
   names: readonly string[],
 ): Promise<NewCluster> {
-  const { backup, output, progress, interrupt } = options;
-  const state = { ...stateOptions, progress };
+  const { output, interrupt } = options;
   await using staging = await StagingDirectory.create(output);
-  const loaded = await (typeof backup === 'string'
-    ? loadBackupState(backup, state, interrupt)
-    : backup(state));
-  try {
-    const { revision, keyCount } = loaded.machine;
-    const { clusterId, originalClusters = [] } = loaded.manifest;
-    recordRestoreOrigin(loaded.machine, [clusterId, ...originalClusters]);
-    const restore = { ...options, ...loaded, randomBytes, timeOfDayMs: Date.now() };
-    const made = await restoreDataDirectories(staging.dir, names, restore);
-    interrupt?.throwIfAborted();
-    await staging.publish(names);
-    return {
-      ...made,
-      restored: { revision, keyCount, stateAtMs: loaded.manifest.stateAtMs },
-      access: loaded.machine.access.rules,
-      directories: names.map((name) => path.join(output, name)),
-    };
-  } finally {
-    loaded.machine.close();
+  const made = await fillDirectories(staging.dir, names, options, stateOptions);
+  interrupt?.throwIfAborted();
+  await staging.publish(names);
+  return { ...made, directories: names.map((name) => path.join(output, name)) };
+}
+
+async function fillDirectories(
+  dir: string,
+  names: readonly string[],
+  options: NewClusterOptions,
+  stateOptions: StateOptions,
+): Promise<Omit<NewCluster, 'directories'>> {
+  const { backup, members, progress, interrupt } = options;
+  await using resources = new AsyncDisposableStack();
+  const source = typeof backup === 'string' ? resources.use(await openBackup(backup)) : backup;
+  const directories: DataDirectory[] = [];
+  for (const [index, { id: nodeId }] of members.entries()) {
+    const place = { path: path.join(dir, names[index] ?? nodeId), nodeId };
+    const directory = await openDataDirectory({ ...place, randomBytes, schedule: systemClock.schedule });
+    directories.push(resources.adopt(directory, () => directory.close()));
   }
+  let loaded: LoadedBackup;
+  let copy: InitialSnapshot | undefined;
+  if (typeof source === 'function') {
+    loaded = await source({ ...stateOptions, progress });
+  } else {
+    const stores = directories.map(({ snapshots }) => snapshots);
+    if (shouldCopy(source.manifest)) {
+      copy = resources.use(new InitialSnapshot(stores, source.manifest.last.index, { randomBytes }));
+    }
+    const state = copy === undefined ? stateOptions : WITHOUT_VALUES;
+    loaded = await decodeBackup(source, { ...state, progress }, interrupt, copy);
+  }
+  const { machine, manifest } = loaded;
+  resources.defer(() => machine.close());
+  const restored = { revision: machine.revision, keyCount: machine.keyCount, stateAtMs: manifest.stateAtMs };
+  recordRestoreOrigin(machine, [manifest.clusterId, ...(manifest.originalClusters ?? [])]);
+  const restore = { ...options, ...loaded, copy, randomBytes, timeOfDayMs: Date.now() };
+  return { ...(await restoreIntoDirectories(directories, restore)), restored, access: machine.access.rules };
+}
+
+/**
+ * Whether the new cluster should begin with a copy of the backup's chunks. Its feature level must allow that.
+ * And a node loads the history in a copy only to discard it, so at least half of it must be current records.
+ */
+function shouldCopy({ membership, recordBytes = 0, bytes }: BackupManifest): boolean {
+  return (membership.level ?? INITIAL_FEATURE_LEVEL) >= LEVEL_0_4 && 2 * recordBytes >= bytes;
 }
 
 /**
@@ -127,44 +158,24 @@ export async function loadBackupState(
   return await decodeBackup(backup, options, interrupt);
 }
 
-/** Like `loadBackupState`, for a backup that is open. */
+/** Like `loadBackupState`, for a backup that is open. Also appends its chunks to `copy`. */
 export async function decodeBackup(
   backup: Pick<BackupFile, 'manifest' | 'check'>,
   options: StateOptions,
   interrupt?: AbortSignal,
+  copy?: InitialSnapshot,
 ): Promise<LoadedSnapshot> {
   const { manifest } = backup;
   const state = new SnapshotDecoder(manifest, options);
   try {
-    await backup.check((chunk) => {
+    await backup.check(async (chunk) => {
       interrupt?.throwIfAborted();
       state.add(chunk);
+      await copy?.append(chunk);
     });
   } catch (error) {
     state.abandon();
     throw error;
   }
   return { machine: state.finish(), manifest };
-}
-
-async function restoreDataDirectories(
-  dir: string,
-  names: readonly string[],
-  restore: RestoreOptions,
-): Promise<RestoredCluster> {
-  const directories: DataDirectory[] = [];
-  try {
-    for (const [index, { id: nodeId }] of restore.members.entries()) {
-      const options = {
-        path: path.join(dir, names[index] ?? nodeId),
-        nodeId,
-        randomBytes,
-        schedule: systemClock.schedule,
-      };
-      directories.push(await openDataDirectory(options));
-    }
-    return await restoreIntoDirectories(directories, restore);
-  } finally {
-    await Promise.all(directories.map((directory) => directory.close()));
-  }
 }

@@ -1,11 +1,9 @@
 /** Reads a backup file and reports corruption, with the number of the chunk and its position in the file. */
-import { createHash, type Hash } from 'node:crypto';
 import { stat } from 'node:fs/promises';
 
 import { open } from '../../base/open-file.ts';
 import {
   type BackupManifest,
-  HASH_ALGORITHM,
   HASH_BYTES,
   HEADER_BYTES,
   hasValidBackupFields,
@@ -17,15 +15,19 @@ import {
   chunkRange,
   decodeManifest,
   isValidChunk,
+  readAhead,
   SNAPSHOT_CHUNK_BYTES,
 } from '../../storage/index.ts';
 import { errorWithHint, type QuorateError, wrapError } from '../../wire/errors.ts';
 import { FILE_TYPE_DETECTION_BYTES, rejectWrongFileKind } from '../../wire/snapshots/file-kinds.ts';
 import { FEATURE_LEVELS } from '../../wire/versions.ts';
 import { type ByteSource, fileSource } from './byte-source.ts';
+import { createFileHash, type FileHash } from './file-hash.ts';
 
 /** The size limit for a backup's manifest. With 12 bytes per chunk, it allows a state of about 1.4 TB. */
 const MAX_MANIFEST_BYTES = 64 * 1024 * 1024;
+
+type ChunkHandler = (chunk: Uint8Array) => void | Promise<void>;
 
 /** A corrupt part of the file. */
 interface BackupCorruption {
@@ -97,18 +99,20 @@ export class BackupFile implements AsyncDisposable {
    * Reads the whole file and yields each corrupt part. `onIntactChunk` is called with each intact chunk,
    * until the first corrupt chunk is found.
    */
-  async *#findCorruption(
-    onIntactChunk: (chunk: Uint8Array) => void = () => {},
-  ): AsyncGenerator<BackupCorruption> {
-    const hash = createHash(HASH_ALGORITHM).update(this.#head);
+  async *#findCorruption(onIntactChunk: ChunkHandler = () => {}): AsyncGenerator<BackupCorruption> {
+    await using hash = createFileHash(this.manifest.bytes);
+    await hash.update(this.#head);
     let isSound = true;
-    for (const index of this.manifest.chunks.keys()) {
+    const chunks = readAhead(1, async (index) => {
+      if (index === this.manifest.chunks.length) return null;
       const [from, to] = chunkRange(this.manifest, index, SNAPSHOT_CHUNK_BYTES);
+      return { index, from, to, chunk: await this.#file.read(to - from) };
+    });
+    for await (const { index, from, to, chunk } of chunks) {
       const offset = this.#head.length + from;
-      const chunk = await this.#file.read(to - from);
-      hash.update(chunk);
+      await hash.update(chunk);
       if (isValidChunk(this.manifest, index, chunk, SNAPSHOT_CHUNK_BYTES)) {
-        if (isSound) onIntactChunk(chunk);
+        if (isSound) await onIntactChunk(chunk);
         continue;
       }
       isSound = false;
@@ -120,15 +124,15 @@ export class BackupFile implements AsyncDisposable {
     if (isSound) yield* this.#findTrailerCorruption(hash);
   }
 
-  async *#findTrailerCorruption(hash: Hash): AsyncGenerator<BackupCorruption> {
+  async *#findTrailerCorruption(hash: FileHash): AsyncGenerator<BackupCorruption> {
     const padding = paddingAfter(this.#chunksEndOffset);
     const end = padding + HASH_BYTES;
     const rest = await this.#file.read(end + 1);
     if (rest.length > end) {
       yield { offset: this.#chunksEndOffset + end, what: 'unexpected trailing data' };
     }
-    hash.update(rest.subarray(0, padding));
-    if (!rest.subarray(padding, end).equals(hash.digest())) {
+    await hash.update(rest.subarray(0, padding));
+    if (!rest.subarray(padding, end).equals(await hash.digest())) {
       yield { offset: this.#chunksEndOffset, what: 'the file checksum does not match' };
     }
   }
@@ -137,7 +141,7 @@ export class BackupFile implements AsyncDisposable {
    * Verifies the file. Rejects with CORRUPT and one message that lists the corrupt parts. `onIntactChunk` is
    * called with each chunk up to the first corrupt one.
    */
-  async check(onIntactChunk?: (chunk: Uint8Array) => void): Promise<void> {
+  async check(onIntactChunk?: ChunkHandler): Promise<void> {
     const found: string[] = [];
     for await (const { what, offset } of this.#findCorruption(onIntactChunk)) {
       found.push(`${what} (at byte ${offset})`);

@@ -55,25 +55,8 @@ function isDiskFullError(error: unknown): boolean {
   return isDiskFull(error) || (Error.isError(error) && isDiskFullError(error.cause));
 }
 
-/**
- * State machine options that discard values beyond the memory budget, for commands that only check or count.
- */
+/** State machine options that discard all values, for commands that only check or count. */
 export const WITHOUT_VALUES: StateOptions = {
   stateLimits: undefined,
-  newMemory: () => ({
-    ...ALL_IN_MEMORY,
-    spill: {
-      budgetBytes: VALUES_BYTES,
-      cold: {
-        write: () => 0,
-        read: () => {
-          throw new Error('cannot read a value: the state was loaded in keys-only mode');
-        },
-        canShrink: false,
-        shrink: () => {},
-        free: () => {},
-        close: () => {},
-      },
-    },
-  }),
+  newMemory: () => ({ ...ALL_IN_MEMORY, discardsValues: true }),
 };

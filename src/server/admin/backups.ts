@@ -59,6 +59,7 @@ export async function saveBackup(
         ...snapshot.manifest,
         originalClusters,
         restoredFrom: admin.backups.restoredFrom,
+        recordBytes: admin.node.current.serving?.machine.recordBytes,
         stateAtMs,
       };
       const pieces = encodeBackup(manifest, async (chunk) => {

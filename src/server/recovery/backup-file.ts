@@ -34,15 +34,18 @@ export interface BackupManifest extends SnapshotManifest {
   readonly originalClusters?: readonly string[];
   /** The clusters that this one was restored from. This backup may replace theirs. */
   readonly restoredFrom?: readonly string[] | undefined;
+  /** The approximate size of the keys and values, without their history. It only selects how a restore works. */
+  readonly recordBytes?: number | undefined;
 }
 
 export function hasValidBackupFields({
   stateAtMs = 0,
+  recordBytes = 0,
   originalClusters = [],
   restoredFrom = [],
 }: BackupManifest): boolean {
   return (
-    Number.isSafeInteger(stateAtMs) &&
+    [stateAtMs, recordBytes].every((number) => Number.isSafeInteger(number)) &&
     [originalClusters, restoredFrom].every(
       (ids) => Array.isArray(ids) && ids.every((id) => typeof id === 'string'),
     )

@@ -9,26 +9,24 @@ import { paginateRules } from '../../kv/access/difference.ts';
 import {
   type ExpiredCounts,
   MAX_FIRST_REVISION,
+  type NewClusterIdentity,
   type Revision,
   revisionFromTimestamp,
   type StateMachine,
 } from '../../kv/index.ts';
 import type { MemberRecord, Membership } from '../../raft/contract/membership.ts';
-import type { SnapshotManifest, SnapshotStore, SnapshotWriter } from '../../storage/index.ts';
-import { type DataDirectory, logIdOf, SNAPSHOT_CHUNK_BYTES } from '../../storage/index.ts';
+import type { SnapshotManifest, SnapshotStore } from '../../storage/index.ts';
+import { type DataDirectory, logIdOf } from '../../storage/index.ts';
 import type { PeerEndpoint } from '../../transport/index.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
 import type { Genesis } from '../../wire/messages/peer-protocol.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import { memberId } from '../../wire/names/member-id.ts';
 import { genesisMembership } from '../cluster/members/genesis-members.ts';
-import { encodeChunks } from '../maintenance/snapshots/chunks.ts';
 import type { BackupManifest } from './backup-file.ts';
+import { InitialSnapshot, type InitialSnapshotOptions, type NewClusterFacts } from './initial-snapshot.ts';
 
-/** The chunks of one write share a sync. */
-const CHUNKS_PER_WRITE = 16;
-
-export interface RestoreOptions {
+export interface RestoreOptions extends InitialSnapshotOptions {
   /** The state of the backup. The restore changes it; the caller closes it afterwards. */
   readonly machine: StateMachine;
   /** The manifest of the backup. */
@@ -44,10 +42,11 @@ export interface RestoreOptions {
   readonly timeOfDayMs: number;
   /** The new cluster begins at least this many revisions above the backup, whatever the time of day is. */
   readonly bumpRevision?: number | undefined;
-  readonly randomBytes: (count: number) => Uint8Array;
-  readonly interrupt?: AbortSignal | undefined;
-  /** Called after each chunk with a line that says how far the restore has come. */
-  readonly progress?: ((line: string) => void) | undefined;
+  /**
+   * The new cluster's snapshot, if it already has the chunks from which `machine` was loaded. The state must
+   * not have changed since, apart from its record of the last backup, and needs no values.
+   */
+  readonly copy?: InitialSnapshot | undefined;
 }
 
 export interface RestoredCluster {
@@ -80,13 +79,21 @@ export async function restoreIntoDirectories(
     ...(level === undefined ? {} : { level }),
   };
   const ageMs = computeBackupAge(restore.manifest.stateAtMs, restore.timeOfDayMs);
-  const due = machine.beginNewCluster({
+  const beginning = {
     ageMs,
     preserveTtls: restore.preserveTtls,
     revision: firstRevision(Math.max(machine.revision, restore.issuedRevision ?? 0), restore),
     clusterId,
-  });
-  return { genesis, ageMs, due, start: await writeDirectories(directories, genesis, membership, restore) };
+  };
+  const due = machine.beginNewCluster(beginning);
+  const stores = directories.map(({ snapshots }) => snapshots);
+  const cluster = { clusterId, term: manifest.last.term, membership };
+  const writeSnapshot = (): Promise<SnapshotManifest> =>
+    restore.copy === undefined
+      ? writeInitialSnapshot(stores, cluster, restore)
+      : finishCopy(restore.copy, cluster, machine, beginning);
+  const start = await writeDirectories(directories, { genesis, membership, machine }, writeSnapshot);
+  return { genesis, ageMs, due, start };
 }
 
 /**
@@ -143,23 +150,20 @@ function toHex(bytes: Uint8Array): string {
  */
 async function writeDirectories(
   directories: readonly DataDirectory[],
-  genesis: Genesis,
-  membership: Membership,
-  restore: RestoreOptions,
+  {
+    genesis,
+    membership,
+    machine,
+  }: { readonly genesis: Genesis; readonly membership: Membership; readonly machine: StateMachine },
+  writeSnapshot: () => Promise<SnapshotManifest>,
 ): Promise<SnapshotManifest> {
   for (const directory of directories) {
     await directory.saveGenesis(genesis);
     await (await directory.openLog(membership)).close();
   }
-  const stores = directories.map(({ snapshots }) => snapshots);
-  const { term } = restore.manifest.last;
-  const start = await writeInitialSnapshot(
-    stores,
-    { clusterId: genesis.clusterId, term, membership },
-    restore,
-  );
-  const { last } = start;
-  const { rules, revision, isInitial } = restore.machine.access;
+  const start = await writeSnapshot();
+  const { last, term } = start;
+  const { rules, revision, isInitial } = machine.access;
   const pages = Array.from(paginateRules(rules), encodeChanges);
   for (const directory of directories) {
     if (!isInitial) await directory.saveAccess({ logId: logIdOf(directory.identity), term, revision, pages });
@@ -175,51 +179,24 @@ async function writeDirectories(
 /** Writes the state with which a new cluster begins to each of the stores, and returns the manifest. */
 export async function writeInitialSnapshot(
   stores: readonly SnapshotStore[],
-  { clusterId, term, membership }: Pick<SnapshotManifest, 'clusterId' | 'term' | 'membership'>,
-  {
-    machine,
-    randomBytes,
-    interrupt,
-    progress,
-  }: Pick<RestoreOptions, 'machine' | 'randomBytes' | 'interrupt' | 'progress'>,
+  cluster: NewClusterFacts,
+  { machine, ...options }: InitialSnapshotOptions & Pick<RestoreOptions, 'machine'>,
 ): Promise<SnapshotManifest> {
-  const last = { index: machine.appliedIndex, term };
-  const name = `${last.index}-${toHex(randomBytes(4))}`;
-  const writers = stores.map((store) => store.begin(name));
+  await using snapshot = new InitialSnapshot(stores, machine.appliedIndex, options);
   const capture = machine.capture('as stored');
-  const chunkBytes = stores[0]?.chunkBytes ?? SNAPSHOT_CHUNK_BYTES;
-  let writing: Promise<unknown> = Promise.resolve();
-  let bytes = 0;
-  try {
-    for (const batch of encodeChunks(capture.pages(), CHUNKS_PER_WRITE * chunkBytes)) {
-      interrupt?.throwIfAborted();
-      if (batch === null) continue;
-      // The next batch is encoded into the same buffer while this one is written.
-      const copy = batch.slice();
-      await writing;
-      writing = Promise.all(writers.map((writer) => writeChunks(writer, copy)));
-      bytes += copy.length;
-      progress?.(`writing the new snapshot, ${Math.floor(bytes / 2 ** 20)} MiB`);
-    }
-  } finally {
-    await writing;
-  }
-  const { clusterTimeMs, revision, compactRevision, digest } = capture;
-  const facts = {
-    clusterId,
-    last,
-    term,
-    membership,
-    membershipIndex: last.index,
-    terms: [],
-    clusterTimeMs,
-    revision,
-    compactRevision,
-    digest,
-  };
-  const [start] = await Promise.all(writers.map((writer) => writer.finish(facts)));
-  if (start === undefined) throw new Error('a restored cluster must have at least one member');
-  return start;
+  await snapshot.appendRows(capture.pages());
+  return await snapshot.finish(cluster, capture);
+}
+
+/** Completes the copy of a backup with the rows that repeat what the restore has changed in `machine`. */
+async function finishCopy(
+  copy: InitialSnapshot,
+  cluster: NewClusterFacts,
+  machine: StateMachine,
+  beginning: NewClusterIdentity,
+): Promise<SnapshotManifest> {
+  await copy.appendRows([machine.eventLog.backup, [{ type: 'newCluster', ...beginning }]]);
+  return await copy.finish(cluster, machine.capture());
 }
 
 function rosterOf(members: readonly PeerEndpoint[], { voters }: Genesis): readonly MemberRecord[] {
@@ -228,10 +205,4 @@ function rosterOf(members: readonly PeerEndpoint[], { voters }: Genesis): readon
     id: memberId(id, incarnation),
     address: addresses.get(id) ?? '',
   }));
-}
-
-async function writeChunks(writer: SnapshotWriter, chunks: Uint8Array): Promise<void> {
-  await new Promise<void>((resolve, reject) => {
-    writer.write(chunks, (error) => (error === null ? resolve() : reject(error)));
-  });
 }

@@ -20,6 +20,8 @@
  *  15, 16        like 6 and 14 for a put that kept the value of its key, without the value
  *  17 login      id of a login token, id of its user, expiry, deadline
  *  18 clocks     cluster time, total outage, time of day, its upper bound; from feature level 0.4
+ *  19 new cluster  its first revision, flags (1 preserve TTLs, 2 the age is known), the age of the backup, the
+ *                cluster id in hexadecimal (as a key); after the history, from feature level 0.4
  *
  * Keys and owners (client identities) have a 2-byte length prefix, and values a 4-byte length prefix.
  * All other fields are 8-byte big-endian numbers; ids and leases are signed.
@@ -72,6 +74,7 @@ export const ROW_KIND = {
   expiringKeepingPut: 16,
   login: 17,
   clocks: 18,
+  newCluster: 19,
 } as const satisfies Record<
   StateRow['type'] | 'expiringRecord' | 'expiringPut' | 'keepingPut' | 'expiringKeepingPut',
   number
@@ -237,6 +240,8 @@ function decodeFields(reader: ByteReader, kind: number): StateRow {
         timeOfDayMs: readCount(reader),
         latestTimeOfDayMs: readCount(reader),
       };
+    case ROW_KIND.newCluster:
+      return decodeNewCluster(reader);
     case ROW_KIND.record:
     case ROW_KIND.expiringRecord:
       return { type: 'record', record: decodeRecord(reader, kind) };
@@ -244,13 +249,7 @@ function decodeFields(reader: ByteReader, kind: number): StateRow {
     case ROW_KIND.expiringPut:
     case ROW_KIND.keepingPut:
     case ROW_KIND.expiringKeepingPut:
-      return {
-        type: 'put',
-        revision: readCount(reader),
-        ...readLifetime(reader, kind),
-        key: reader.key(),
-        value: kind === ROW_KIND.put || kind === ROW_KIND.expiringPut ? reader.bytes32() : 'keep',
-      };
+      return decodePut(reader, kind);
     case ROW_KIND.delete:
       return { type: 'delete', revision: readCount(reader), key: reader.key() };
     default:
@@ -264,6 +263,14 @@ function decodeImport(reader: ByteReader): ImportProgress {
   return { phase, id: reader.int64(), batchCount: readCount(reader), revision: readCount(reader) };
 }
 
+function decodeNewCluster(reader: ByteReader): StateRow {
+  const revision = readCount(reader);
+  const [preserveTtls, isAgeKnown] = readTwoFlags(reader, 'restore');
+  const ageMs = readCount(reader);
+  const clusterId = lenientDecoder.decode(reader.key());
+  return { type: 'newCluster', revision, preserveTtls, ageMs: isAgeKnown ? ageMs : undefined, clusterId };
+}
+
 function readLifetime(reader: ByteReader, kind: number): KeyLifetime {
   return kind === ROW_KIND.expiringRecord ||
     kind === ROW_KIND.expiringPut ||
@@ -273,14 +280,25 @@ function readLifetime(reader: ByteReader, kind: number): KeyLifetime {
 }
 
 function decodeRecord(reader: ByteReader, kind: number): KvRecord {
-  return {
-    createRevision: readCount(reader),
-    modRevision: readCount(reader),
-    version: readCount(reader),
-    ...readLifetime(reader, kind),
-    key: reader.key(),
-    value: reader.bytes32(),
-  };
+  const createRevision = readCount(reader);
+  const modRevision = readCount(reader);
+  const version = readCount(reader);
+  const { lease, deadlineMs } = readLifetime(reader, kind);
+  const key = reader.key();
+  const value = reader.bytes32();
+  return deadlineMs === undefined
+    ? { key, value, createRevision, modRevision, version, lease }
+    : { key, value, createRevision, modRevision, version, lease, deadlineMs };
+}
+
+function decodePut(reader: ByteReader, kind: number): StateRow {
+  const revision = readCount(reader);
+  const { lease, deadlineMs } = readLifetime(reader, kind);
+  const key = reader.key();
+  const value = kind === ROW_KIND.put || kind === ROW_KIND.expiringPut ? reader.bytes32() : 'keep';
+  return deadlineMs === undefined
+    ? { type: 'put', revision, key, value, lease }
+    : { type: 'put', revision, key, value, lease, deadlineMs };
 }
 
 function decodeResponse(frame: Uint8Array): OperationResponse | null {
@@ -301,9 +319,14 @@ function readCount(reader: ByteReader): number {
 }
 
 function readLeaseFlags(reader: ByteReader): { readonly isInherited: boolean; readonly isShared: boolean } {
+  const [isInherited, isShared] = readTwoFlags(reader, 'lease');
+  return { isInherited, isShared };
+}
+
+function readTwoFlags(reader: ByteReader, of: 'lease' | 'restore'): readonly [boolean, boolean] {
   const flags = readCount(reader);
-  if (flags > 3) throw corruptSnapshotError(`invalid lease flags ${flags}, expected 0 to 3`);
-  return { isInherited: (flags & 1) !== 0, isShared: (flags & 2) !== 0 };
+  if (flags > 3) throw corruptSnapshotError(`invalid ${of} flags ${flags}, expected 0 to 3`);
+  return [(flags & 1) !== 0, (flags & 2) !== 0];
 }
 
 function readPrincipal(reader: ByteReader): Principal {

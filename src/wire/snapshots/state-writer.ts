@@ -143,6 +143,12 @@ export class StateRowWriter {
         this.#writeCount(row.batchCount);
         this.#writeCount(row.revision);
         return EMPTY_BYTES;
+      case 'newCluster':
+        this.#writeCount(row.revision);
+        this.#writeCount((row.preserveTtls === true ? 1 : 0) + (row.ageMs === undefined ? 0 : 2));
+        this.#writeCount(row.ageMs ?? 0);
+        this.#writeKey(encoder.encode(row.clusterId));
+        return EMPTY_BYTES;
       case 'record':
         this.#writeCount(row.record.createRevision);
         this.#writeCount(row.record.modRevision);

@@ -2,6 +2,7 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
 import {
+  ALL_IN_MEMORY,
   createStateMachine,
   type StateCapture,
   type StateMachine,
@@ -30,9 +31,9 @@ function written(capture: StateCapture, play: (turns: number) => void, paces: re
 }
 
 /** `cuts` contains the lengths of the chunks, and is repeated. */
-function restored(stream: Uint8Array, cuts: readonly number[]): StateMachine {
+function restored(stream: Uint8Array, cuts: readonly number[], memory = ALL_IN_MEMORY): StateMachine {
   const reader = new StateRowReader();
-  const restorer = new StateRestorer(LIMITS);
+  const restorer = new StateRestorer(LIMITS, memory);
   let at = 0;
   for (let chunk = 0; at < stream.length; chunk += 1) {
     const end = at + (cuts[chunk % cuts.length] ?? stream.length);
@@ -77,5 +78,34 @@ test('a restored state equals the captured one, whatever was applied while it wa
       expect(machine.history.eventCount).toBe(log.machine.history.eventCount);
     }),
     { numRuns: runs(150) },
+  );
+});
+
+const beginnings = fc.record({
+  ageMs: fc.option(fc.nat({ max: 100_000 }), { nil: undefined }),
+  preserveTtls: fc.boolean(),
+});
+
+test('a snapshot with a row that begins a new cluster equals the snapshot of that cluster', async () => {
+  await fc.assert(
+    fc.property(anyTurns, beginnings, cuts, (turns, options, cut) => {
+      const log = new RecordedLog();
+      for (const turn of turns) log.play(turn);
+      const beginning = { ...options, revision: 1e9, clusterId: 'ab' };
+      const capture = log.machine.capture();
+      const rows = [...capture.pages()].flat();
+      capture.release();
+      const checked = restored(stateStream(rows), cut, { ...ALL_IN_MEMORY, discardsValues: true });
+      expect(checked.beginNewCluster(beginning)).toEqual(log.machine.beginNewCluster(beginning));
+
+      const copied = restored(stateStream([...rows, { type: 'newCluster', ...beginning }]), cut);
+      expect(copied.digest()).toBe(checked.digest());
+      const rewritten = restored(stateStream([...log.machine.capture().pages()].flat()), cut);
+      expect(copied.digest()).toBe(rewritten.digest());
+      expect([...copied.capture().pages()].flat().map(plainBytes)).toEqual(
+        [...rewritten.capture().pages()].flat().map(plainBytes),
+      );
+    }),
+    { numRuns: runs(100) },
   );
 });

@@ -78,7 +78,7 @@ export class MemoryArchiveDirectory implements ArchiveDirectory {
       manifest: snapshot.manifest,
       check: async (onChunk) => {
         if (this.corruptSnapshots.has(name)) throw new QuorateError('CORRUPT', `${name} is corrupt`);
-        for (const chunk of snapshot.chunks) onChunk?.(chunk);
+        for (const chunk of snapshot.chunks) await onChunk?.(chunk);
       },
       [Symbol.asyncDispose]: async () => {},
     };

@@ -50,6 +50,7 @@ function line(row: StateRow): string {
     case 'login':
     case 'access':
     case 'import':
+    case 'newCluster':
       return row.type;
   }
 }

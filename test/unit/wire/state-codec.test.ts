@@ -65,6 +65,7 @@ const ROWS: { readonly [K in StateRow['type']]: Extract<StateRow, { type: K }> }
   },
   put: { type: 'put', revision: 300, key, value, lease: 6n },
   delete: { type: 'delete', revision: 300, key },
+  newCluster: { type: 'newCluster', revision: 300, clusterId: 'ab', ageMs: 5, preserveTtls: false },
 };
 const NEVER: StateRow = { type: 'storedResponse', session, sequence: 4, response: null };
 
@@ -96,6 +97,11 @@ const GOLDEN: readonly (readonly [row: StateRow, hex: string])[] = [
   [ROWS.leaseLimit, '00000009 0b 000000000000012c'],
   [ROWS.login, '00000021 11 0000000000000001 0000000000000002 0000000000000003 0000000000000004'],
   [ROWS.import, '00000021 0c 0000000000000001 fffffffffffffffb 0000000000000003 000000000000012c'],
+  [ROWS.newCluster, '0000001d 13 000000000000012c 0000000000000002 0000000000000005 0002 6162'],
+  [
+    { ...ROWS.newCluster, ageMs: undefined, preserveTtls: true },
+    '0000001d 13 000000000000012c 0000000000000001 0000000000000000 0002 6162',
+  ],
   [ROWS.access, '00000010 09 0000000000000005 00000003 6f6e65'],
   [ROWS.fence, '00000014 08 0001 61 0007 757365723a6369 00000003 6f6e65'],
 ];
