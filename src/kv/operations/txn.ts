@@ -265,8 +265,12 @@ class DuplicateKeyDetector {
   readonly #history: KeyHistory;
   /** The number of the first history event that this transaction creates. */
   readonly #start: number;
-  readonly #put = new Set<string>();
-  /** Only a delete needs the keys of `#put` in order. They wait in `#unordered` until there is one. */
+  /**
+   * The keys of writes that may have left no event, as an increment by 0 does. All other keys are found in
+   * history, because a put either changes its key or fails the transaction.
+   */
+  readonly #perhapsUnchanged = new Set<string>();
+  /** Only a delete needs the written keys in order. They wait in `#unordered` until there is one. */
   readonly #ordered: OrderedKeys;
   readonly #unordered: string[] = [];
 
@@ -282,7 +286,7 @@ class DuplicateKeyDetector {
    * false, and remembers the keys that the step writes.
    */
   isDuplicate(step: WriteOperation): boolean {
-    return declaredKeyAccessesOf(step).some((access) => this.#isDuplicateAccess(access));
+    return declaredKeyAccessesOf(step).some((access) => this.#isDuplicateAccess(step, access));
   }
 
   /** Executes a step that chooses its own keys, and finds them in history. */
@@ -293,24 +297,22 @@ class DuplicateKeyDetector {
     const outcome = 'next' in work ? yield* work : work;
     for (let event = first; event < events.next; event += 1) {
       const text = events.keyTextOf(event);
-      if (events.previous(event) >= this.#start || this.#put.has(text)) return DUPLICATE_KEY;
-      if (this.#records.find(text) !== undefined) this.#addPut(text);
+      if (events.previous(event) >= this.#start || this.#perhapsUnchanged.has(text)) return DUPLICATE_KEY;
+      if (this.#records.find(text) !== undefined) this.#unordered.push(text);
     }
     return outcome;
   }
 
-  #isDuplicateAccess(access: KeyAccess): boolean {
+  #isDuplicateAccess(step: WriteOperation, access: KeyAccess): boolean {
     if (access.does === 'read') return false;
     if (access.does === 'delete') return this.#hasPut(toLatin1Range(touchedRangeOf(access)));
     const text = keyToLatin1(access.key);
-    if (this.#put.has(text) || this.#records.lastEvent(text) >= this.#start) return true;
-    this.#addPut(text);
+    if (this.#records.lastEvent(text) >= this.#start) return true;
+    // A lookup hashes the key even if the set is empty.
+    if (this.#perhapsUnchanged.size > 0 && this.#perhapsUnchanged.has(text)) return true;
+    if (step.type !== 'put') this.#perhapsUnchanged.add(text);
+    this.#unordered.push(text);
     return false;
-  }
-
-  #addPut(key: string): void {
-    this.#put.add(key);
-    this.#unordered.push(key);
   }
 
   #hasPut(range: TextRange): boolean {

@@ -158,6 +158,7 @@ test('the comparisons of a nested transaction see the state from before the oute
 test.each([
   ['two puts', [set('k', '1'), set('k', '2')], 'do[1]: DUPLICATE_KEY'],
   ['a put and an increment', [set('k', '1'), add('k', 1n)], 'do[1]: DUPLICATE_KEY'],
+  ['an increment by 0 and a put', [add('a', 0n), set('a', '2')], 'do[1]: DUPLICATE_KEY'],
   ['a put, then a deletion of its range', [set('k', '1'), drop(ALL)], 'do[1]: DUPLICATE_KEY'],
   ['a deletion, then a put of what it deleted', [drop(ALL), set('a', '1')], 'do[1]: DUPLICATE_KEY'],
   ['a put in a nested one', [set('k', '1'), txn({ do: [set('k', '2')] })], 'do[1].do[0]: DUPLICATE_KEY'],
