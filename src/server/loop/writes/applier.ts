@@ -18,7 +18,7 @@ export interface ApplierOptions {
 
 /**
  * The estimated time that a restart needs to replay one entry, each write in it, and each byte that it reads
- * (docs/reference/limits.md). The estimate is one trigger for snapshots. It uses constants instead
+ * (docs/internals/performance.md). The estimate is one trigger for snapshots. It uses constants instead
  * of measurements, so that all nodes of a cluster take their snapshots at the same entries.
  */
 const REPLAY_MS_PER_ENTRY = 0.025;

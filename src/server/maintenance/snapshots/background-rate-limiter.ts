@@ -1,14 +1,12 @@
 /**
  * Limits the write rate of a regular snapshot, so that it does not delay clients. Such a snapshot need not be
- * fast: it only has to finish before the next one is due. That is when the log has grown by twice the
- * snapshot's size, so a snapshot must be written at 0.5 times the rate of the clients' writes. The factor 0.6
- * adds a margin.
+ * fast, but a restart also replays the log that is written meanwhile. So it may grow as fast as the log, plus
+ * a base rate.
  */
 import type { Millis } from '../../../base/clock.ts';
 import type { HostClock } from '../../host/node-host.ts';
 
 const BASE_BYTES_PER_SECOND = 2 * 1024 * 1024;
-const BYTES_PER_WRITTEN_BYTE = 0.6;
 /** A snapshot may save up unused bandwidth for at most this long, and then spend it in a burst. */
 const MAX_BURST_MS = 2_000;
 /**
@@ -47,7 +45,7 @@ export class BackgroundRateLimiter {
     const now = this.#clock.now();
     const written = this.#writtenBytes() - this.#lastWrittenBytes;
     this.#lastWrittenBytes += written;
-    const freeAt = this.#freeAt - (BYTES_PER_WRITTEN_BYTE * written) / this.#bytesPerMs;
+    const freeAt = this.#freeAt - written / this.#bytesPerMs;
     this.#freeAt = Math.max(now - MAX_BURST_MS, freeAt);
     return Math.max(0, this.#freeAt - now);
   }

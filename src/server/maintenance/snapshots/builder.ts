@@ -50,10 +50,17 @@ const LIGHT_LOAD_BYTES_PER_MS = 128;
  */
 const MAX_REPLAY_MS = 1_500;
 /**
- * The time that a restart needs to load one byte of a snapshot: 7 µs for a row of 280 bytes
- * (docs/reference/limits.md).
+ * The time that a restart needs to load one byte of a snapshot: 4 µs for a row of 300 bytes
+ * (docs/internals/performance.md).
  */
-const RESTORE_MS_PER_BYTE = 0.000_025;
+const RESTORE_MS_PER_BYTE = 0.000_014;
+/**
+ * A snapshot lags if the log has grown by this many bytes more than the snapshot since that began. Under heavy
+ * load, one page per event-loop turn is several times too slow, and a restart would replay all that log.
+ */
+const MAX_LAG_BYTES = 4 * 1024 * 1024;
+/** The most pages of rows that a lagging snapshot encodes in one turn: about 3 ms. */
+const LAGGING_PAGES_PER_TURN = 16;
 /**
  * When disk space is low or the state has shrunk, the node makes an extra snapshot so that it can delete
  * older files. It does so only if the bytes saved exceed both this value and `WORTHWHILE_SHARE` of the new
@@ -451,15 +458,19 @@ export class SnapshotBuilder {
   }
 
   /**
-   * Whether the snapshot is written without a rate limit. There are three such cases: a peer or a
-   * client waits for the snapshot; an earlier snapshot is corrupt, so a restart might fail; disk space is
-   * running low.
+   * Whether the snapshot is written without a rate limit. There are four such cases: a peer or a
+   * client waits for the snapshot; an earlier snapshot is corrupt, so a restart might fail; the snapshot lags
+   * behind the log; disk space is running low.
    */
-  #isUrgent({ bytes }: SnapshotInProgress): boolean {
+  #isUrgent(current: SnapshotInProgress): boolean {
     const { store, machine, isAwaited, isLowOnDisk } = this.#options;
-    const leftBytes = Math.max(0, this.#expectedBytes - bytes);
-    const isWanted = store.hasLostSnapshot || isAwaited(machine.appliedIndex);
+    const leftBytes = Math.max(0, this.#expectedBytes - current.bytes);
+    const isWanted = store.hasLostSnapshot || isAwaited(machine.appliedIndex) || this.#isLagging(current);
     return isWanted || isLowOnDisk() || LOG_TO_STATE_RATIO * leftBytes > this.#availableBytes;
+  }
+
+  #isLagging({ log, bytes, output }: SnapshotInProgress): boolean {
+    return output !== null && this.#log.bytes - log.bytes > bytes + MAX_LAG_BYTES;
   }
 
   /**
@@ -470,7 +481,10 @@ export class SnapshotBuilder {
     const { stages, failed } = this.#options;
     const before = stages.enter('snapshot');
     try {
-      return current.chunks.next();
+      const pageCount = this.#isLagging(current) ? LAGGING_PAGES_PER_TURN : 1;
+      let next = current.chunks.next();
+      for (let page = 1; page < pageCount && next.value === null; page += 1) next = current.chunks.next();
+      return next;
     } catch (error) {
       if (!QuorateError.is(error) || error.code !== 'IO_FAILED') throw error;
       failed(error);

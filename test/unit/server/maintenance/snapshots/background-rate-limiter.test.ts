@@ -29,15 +29,15 @@ function expectAbout(rate: number, mibPerSecond: number): void {
 describe('the rate of snapshot creation', () => {
   test.each([
     ['no client writes', 0, 2],
-    ['clients write 1 MiB/s', 1, 2.6],
-    ['clients write 25 MiB/s', 25, 17],
+    ['clients write 1 MiB/s', 1, 3],
+    ['clients write 25 MiB/s', 25, 27],
   ])('is within 10 percent of its target when %s', (_when, writtenMibPerSecond, mibPerSecond) => {
     expectAbout(handedOut(writtenMibPerSecond), mibPerSecond);
   });
 });
 
 test('snapshot creation keeps to its rate limit in the first second, without an initial burst', () => {
-  expectAbout(handedOut(10, 1), 8);
+  expectAbout(handedOut(10, 1), 12);
 });
 
 test('a large snapshot is made within a quarter of an hour', () => {

@@ -39,3 +39,19 @@ test('a lost snapshot is replaced immediately', async () => {
   await nodes.until(() => node.made.length === 2);
   expect(nodes.clock.now() - begunAt).toBeLessThan(LONG_MS);
 });
+
+test.each([
+  { logBytes: MUCH_BYTES / 100, isLongWrite: true },
+  { logBytes: MUCH_BYTES, isLongWrite: false },
+])('if the log grows by $logBytes bytes during a snapshot, that is delayed: $isLongWrite', async (given) => {
+  const nodes = new SnapshotNodes();
+  const node = nodes.node('n1');
+  const begunAt = nodes.clock.now();
+  node.write(20);
+  await nodes.run(2);
+  node.writeLimiter.consume(MUCH_BYTES);
+  node.logBytes += given.logBytes;
+  node.turn();
+  await nodes.until(() => node.made.length > 0);
+  expect(nodes.clock.now() - begunAt > LONG_MS).toBe(given.isLongWrite);
+});
