@@ -25,6 +25,14 @@ export const LEVELS: readonly Mutant[] = [
     detector: violates('queue', 'each entry is applied by its own rules'),
   },
   {
+    name: 'level-new-row-for-old-backup',
+    effect: 'The restore of a backup of level 0.3 writes a snapshot that version 0.3 cannot load.',
+    file: 'src/restore/backups/new-cluster.ts',
+    find: '(membership.level ?? INITIAL_FEATURE_LEVEL) >= LEVEL_0_4 &&',
+    replace: '',
+    detector: { test: 'test/unit/restore/backups/copying.test.ts' },
+  },
+  {
     name: 'level-used-before-commit',
     effect: 'A leader writes entries of level 0.4 while a new leader can still discard the raise.',
     file: 'src/server/cluster/members/cluster-members.ts',
