@@ -2,8 +2,8 @@
  * Returns the free memory of glibc's `malloc` to the operating system. By itself, glibc releases only the top
  * of each heap, so a node would keep most of what its largest burst has needed.
  *
- * `malloc_trim` blocks the event loop, and cannot be interrupted. It usually takes about 10 ms, and about 1 ms
- * per MiB if the free memory is in very small pieces. The following constants bound that pause.
+ * `malloc_trim` blocks the event loop, and cannot be interrupted. It usually takes tens of milliseconds, and
+ * 1 ms per MiB if the free memory is in very small pieces. The following constants bound that pause.
  */
 import { readFileSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
