@@ -1,10 +1,11 @@
 /** Each case changes a private or experimental part of Node.js before a node starts, as a later version of Node.js might. */
+import path from 'node:path';
 import { expect, test } from 'vitest';
 
 import { systemClock } from '../../../src/base/system-clock.ts';
 import { findBrokenHooks } from '../../../src/transport/index.ts';
 import { startCluster } from '../../support/cluster.ts';
-import { quorate } from '../cli/cli-process.ts';
+import { MAIN, quorate } from '../cli/cli-process.ts';
 
 const PRELUDE = `
   import http from 'node:http';
@@ -72,14 +73,26 @@ function dataUrl(code: string): string {
   return `data:text/javascript;base64,${btoa(code)}`;
 }
 
-test('a node starts on a Node.js that lacks the optional experimental APIs', async () => {
+test('the ES modules of a node link on a Node.js that lacks the optional experimental APIs', async () => {
   const urls = {
     'node:async_hooks': await moduleWithout('node:async_hooks', 'createHook'),
     'node:vm': await moduleWithout('node:vm', 'measureMemory'),
   };
   const resolve = `(name, context, next) => next(${JSON.stringify(urls)}[name] ?? name, context)`;
   const preload = dataUrl(`process.getBuiltinModule('node:module').registerHooks({ resolve: ${resolve} });`);
-  await using cluster = await startCluster({ nodes: 1, env: { NODE_OPTIONS: `--import=${preload}` } });
+  // The bundles are CommonJS. An embedded node loads these modules.
+  const main = path.join(MAIN, '../../cli/main.js');
+  await using cluster = await startCluster({ nodes: 1, main, env: { NODE_OPTIONS: `--import=${preload}` } });
+  const [node = expect.unreachable('one node')] = cluster.nodes;
+  expect(await quorate(['put', 'key', 'value', '--endpoints', node.client])).toMatchObject({ code: 0 });
+});
+
+test('a node starts on a Node.js that lacks the optional experimental APIs', async () => {
+  const preload = dataUrl(`
+    delete process.getBuiltinModule('node:async_hooks').createHook;
+    delete process.getBuiltinModule('node:vm').measureMemory;`);
+  const env = { NODE_OPTIONS: `--no-experimental-ffi --import=${preload}` };
+  await using cluster = await startCluster({ nodes: 1, env });
   const [node = expect.unreachable('one node')] = cluster.nodes;
   expect(await quorate(['put', 'key', 'value', '--endpoints', node.client])).toMatchObject({ code: 0 });
 });
