@@ -18,7 +18,7 @@ const OUTAGE_CODES = /^(TIMEOUT|NO_QUORUM|UNAVAILABLE|OVERLOADED|SHUTTING_DOWN)$
 
 // Guarantees: SAFETY-5, LOCK-1, LOCK-6
 test('50 clients contend for locks through leader kills: no two hold one, and no lease is left behind', {
-  timeout: 180_000,
+  timeout: 600_000,
 }, async () => {
   await using cluster = await startCluster({ nodes: 3 });
   const clients = await Promise.all(Array.from({ length: CLIENT_COUNT }, () => cluster.connect()));

@@ -1,6 +1,5 @@
 /** Keeps the leases that the SDK renews: those of `db.lease`, locks, workers and registrations. */
 
-import { MAX_TIMER_MS } from '../../base/clock.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { checkDuration } from '../arguments/checked-options.ts';
 import type { CallOptions, GrantOptions } from '../arguments/options.ts';
@@ -290,9 +289,7 @@ export class LeaseRenewer {
    * It asks for the outcome first, because the ID may be that of another client's lease. Never rejects.
    */
   async #revokeIfGranted(error: QuorateError, terms: GrantTerms): Promise<void> {
-    // While the request is pending, the session keeps the outcome, however many writes follow.
-    const limits = untraced({ timeoutMs: terms.isIdReusable ? undefined : MAX_TIMER_MS });
-    const revoke = async (): Promise<void> => await (await this.#find(error, terms, limits))?.end();
+    const revoke = async (): Promise<void> => await (await this.#find(error, terms, untraced({})))?.end();
     try {
       await this.#trackPending(revoke());
     } catch (failure) {

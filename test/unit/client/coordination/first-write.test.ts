@@ -178,8 +178,14 @@ describe.each(LOCKS)('%s', (_, acquire) => {
       await using store = await StoreNode.start();
       await using db = await connect(store.node.url, { sessions });
       const taken = takeNextId(store);
-      const held = await acquire(db);
+      const acquired = acquire(db);
+      acquired.catch(() => {});
+      await waitFor(
+        'a second grant',
+        () => store.node.writes.filter((write) => nameOfOperation(write.operation) === 'leaseGrant')[1],
+      );
       expect(await db.leases.get(await taken)).toMatchObject({ keyCount: 0 });
+      const held = await acquired;
       expect(await leftoverKeysAndLeases(db)).toHaveLength(3);
       await held?.release();
       expect(await leftoverKeysAndLeases(db)).toEqual([`lease ${await taken}`]);
