@@ -82,8 +82,9 @@ export function* readWalFile(file: Uint8Array): Generator<LogFileItem> {
 function isInterruptedWrite(file: Uint8Array, start: number): boolean {
   const writtenEnd = file.findLastIndex((byte) => byte !== 0) + 1;
   for (let offset = start; offset < writtenEnd; offset = blockEndOf(offset)) {
-    if (offset + HEADER_BYTES > writtenEnd || hasUnwrittenSector(file, offset, offset + HEADER_BYTES))
-      continue;
+    const headerEnd = offset + HEADER_BYTES;
+    // Without its header, the length of a fragment is unknown. The next one would begin the next block.
+    if (headerEnd > writtenEnd || hasUnwrittenSector(file, offset, headerEnd)) continue;
     const { crc, type, end } = readHeader(file, offset);
     if (end > blockEndOf(offset)) return false;
     const isIncomplete = end > writtenEnd || hasUnwrittenSector(file, offset, end);

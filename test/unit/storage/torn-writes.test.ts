@@ -90,13 +90,11 @@ describe.for([
 
   test('is corrupt after each flipped bit that makes it corrupt in a file without zeros', async () => {
     const { wal, last } = await create();
-    const isCorrupt = (items: Iterable<{ kind: string }>) =>
-      [...items].some(({ kind }) => kind === 'corrupt');
     for (let at = last.offset; at < last.end; at += at < last.offset + 7 ? 1 : 97) {
       for (let bit = 0; bit < 8; bit += 1) {
         const flipped = Buffer.from(wal);
         flipped.writeUInt8(wal.readUInt8(at) ^ (1 << bit), at);
-        if (!isCorrupt(readLogFile(flipped.subarray(0, last.end)))) continue;
+        if (!readLogFile(flipped.subarray(0, last.end)).some(({ kind }) => kind === 'corrupt')) continue;
         expect(kindsOf(flipped), `byte ${at}, bit ${bit}`).toContain('corrupt');
       }
     }
@@ -127,15 +125,15 @@ test.for([
   }
 });
 
-describe('a log whose last batch lacks a sector', () => {
-  async function tornCopy() {
-    const { dir, earlierWatermark, wal, last } = await directoryWith([1_000, 1_000, 3_000]);
-    const copy = await crashCopy(dir);
-    const torn = withoutSectors(wal, last.offset, sectorsOf(last.offset, last.end).slice(2, 3));
-    await writeFile(await newestWal(path.join(copy, 'log')), torn);
-    return { copy, earlierWatermark };
-  }
+async function tornCopy() {
+  const { dir, earlierWatermark, wal, last } = await directoryWith([1_000, 1_000, 3_000]);
+  const copy = await crashCopy(dir);
+  const torn = withoutSectors(wal, last.offset, sectorsOf(last.offset, last.end).slice(2, 3));
+  await writeFile(await newestWal(path.join(copy, 'log')), torn);
+  return { copy, earlierWatermark };
+}
 
+describe('a log whose last batch lacks a sector', () => {
   test('opens without that batch and without a warning', async () => {
     const { copy, earlierWatermark } = await tornCopy();
     await writeFile(path.join(copy, WATERMARK_FILE), earlierWatermark);
