@@ -17,7 +17,7 @@ const HELP = `node scripts/bench/calls.ts [options]
 
 ${CONTENDER_HELP}
   --rows PATTERN       the rows whose names match this regular expression: all
-  --seconds S          the least time for each row: 0.5
+  --seconds S          the least time for each row: 0.3
   --rounds N           the least number of rounds for each row: 5
   --warm-up S          of plain puts and gets, before the first row: 3
   --json FILE          saves the results after each row
@@ -29,7 +29,7 @@ const { values: flags } = parseArgs({
   options: {
     ...CONTENDER_OPTIONS,
     rows: { type: 'string', default: '' },
-    seconds: { type: 'string', default: '0.5' },
+    seconds: { type: 'string', default: '0.3' },
     rounds: { type: 'string', default: '5' },
     'warm-up': { type: 'string', default: '3' },
     json: { type: 'string' },
