@@ -31,9 +31,10 @@ export const RUNTIME_LIMITS: AllTuning = {
   maxWritesInFlight: 1,
   /**
    * How long the leader may delay announcing a new commit index, in order to piggyback it on the next append.
-   * If a client sends puts back to back, the next append follows within this time.
+   * If a client sends puts back to back, the next append follows within this time. Otherwise the watches on
+   * a follower wait this long for each change.
    */
-  commitDelayMs: 3,
+  commitDelayMs: 1,
   /**
    * To confirm a linearizable read, the leader first contacts only a quorum. If the read is still unconfirmed
    * after this delay, it contacts the other followers too. The delay is several times a follower's usual
