@@ -118,6 +118,7 @@ export class QueueWorker<Out> {
   readonly #attempts = new Set<Promise<void>>();
   #nextProbe = { at: 0, forMs: PROBE_MS };
   #regularUntil = -Infinity;
+  #isFirstGrant = true;
   #stoppedAt = Infinity;
   #cancelGiveUp: (() => void) | undefined;
   #failure: { readonly error: unknown } | null = null;
@@ -254,16 +255,23 @@ export class QueueWorker<Out> {
     });
   }
 
-  /** Grants a lease, and sends the first request with the grant. */
+  /**
+   * Grants a lease, and sends the first request with the grant. If the lease expires before its response, the
+   * jobs of that request lose an attempt without running. So it asks for none after a lease or a grant has
+   * failed, or while grants are that slow.
+   */
   async #grantAndTake(): Promise<FirstTake> {
+    const { renewer } = this.#store.context;
+    const mayClaim = this.#isFirstGrant && renewer.lastGrantMs < this.#ttlMs;
+    this.#isFirstGrant = false;
     const demand = {
-      maxJobs: this.#concurrency - this.#handling.size,
+      maxJobs: mayClaim ? this.#concurrency : 0,
       mayRunAlone: this.#handling.size === 0,
       prefersRegular: this.#calls.driver.now() <= this.#regularUntil,
     };
     const terms = untraced({ ttlMs: this.#ttlMs, signal: this.#stop.signal });
     const { signal } = this.#giveUp;
-    const granted = await this.#store.context.renewer.grantWith(terms, {
+    const granted = await renewer.grantWith(terms, {
       send: (lease) => sendTake(this.#store, this.#owner, { ...demand, lease, number: 1, ends: [] }),
       // Even a stopping worker needs the lease, to give its jobs back. A revocation would fail their
       // attempts.

@@ -68,6 +68,7 @@ export class LeaseRenewer {
   readonly #renewing = new Set<Lease>();
   #cancelCheck: (() => void) | undefined;
   #checkIntervalMs = CHECK_INTERVAL_MS;
+  #lastGrantMs = 0;
   /**
    * Set when the client starts to close, and resolves when its leases are revoked. While set, `grant`
    * throws CLOSED.
@@ -90,6 +91,11 @@ export class LeaseRenewer {
   /** Whether the client has begun to close. */
   get isClosing(): boolean {
     return this.#ended !== null;
+  }
+
+  /** How long the latest grant took. It is infinite while the outcome of a `grantWith` is unknown. */
+  get lastGrantMs(): number {
+    return this.#lastGrantMs;
   }
 
   /** Grants a lease and renews it until it is revoked. */
@@ -157,6 +163,7 @@ export class LeaseRenewer {
   /** Returns the lease of a grant that has failed with `error`, if `recover` finds it. Otherwise throws. */
   async #recover(error: unknown, terms: GrantTerms, recover: FirstWrite<unknown>['recover']): Promise<Lease> {
     if (!mayBeResolved(error)) throw error;
+    this.#lastGrantMs = Infinity;
     let lease: Lease | undefined;
     try {
       lease = await recover((options) => this.#find(error, terms, options), error);
@@ -215,6 +222,7 @@ export class LeaseRenewer {
 
   /** The cluster must have confirmed the grant. */
   #startRenewing({ isIdReusable, ...granted }: GrantTerms & LeaseGrantInfo): Lease {
+    this.#lastGrantMs = this.#calls.driver.instant()[0] - granted.sentAt[0];
     const lease: Lease = new Lease(granted, {
       now: () => this.#calls.driver.instant(),
       schedule: (delayMs, run) => this.#calls.driver.schedule(delayMs, run),

@@ -1,5 +1,5 @@
 /** The calls that send the grant of a lease together with its first write (`LeaseRenewer.grantWith`). */
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 
 import { connect, type Db, type LockOptions } from '../../../../src/client/index.ts';
 import type { Operation } from '../../../../src/kv/contract/operation-and-query-types.ts';
@@ -297,4 +297,64 @@ test('a take that is aborted during its grant gives the job back without countin
   await expect(queue.take({ ...TTL, signal: stop.signal })).rejects.toMatchObject({ code: 'ABORTED' });
   await waitFor('the end of the lease', async () => (await db.leases.limit()).leaseCount === 0 || undefined);
   expect(await queue.get(id)).toMatchObject({ status: 'waiting', attempts: 0 });
+});
+
+// Guarantees: QUEUE-9
+describe('while grants take longer than the TTL', () => {
+  const SHORT_TTL = { ttlMs: 60_000 };
+
+  /** Delays each grant by the client's clock, and returns the `maxJobs` of each lease's first request. */
+  function delayGrants(store: StoreNode, onTake: (count: number) => void): readonly number[] {
+    const realNow = performance.now.bind(performance);
+    let skippedMs = 0;
+    const clock = vi.spyOn(performance, 'now').mockImplementation(() => realNow() + skippedMs);
+    onTestFinished(() => clock.mockRestore());
+    const demands: number[] = [];
+    store.beforeWrite = (operation) => {
+      if (operation.type === 'leaseGrant') skippedMs += SHORT_TTL.ttlMs;
+      if (operation.type === 'queueTake' && operation.number === 1) onTake(demands.push(operation.maxJobs));
+    };
+    return demands;
+  }
+
+  test('a worker that has lost its lease claims no job', async () => {
+    await using store = await StoreNode.start();
+    await using db = await connect(store.node.url, { timeoutMs: TTL.ttlMs });
+    const stop = new AbortController();
+    const working = db.queue('a').work(() => {}, { ...SHORT_TTL, signal: stop.signal, onError: () => {} });
+    const idle = await waitFor('an idle worker', async () =>
+      (await Array.fromAsync(db.scan({ prefix: '~queue/a#idle/' }))).at(0),
+    );
+    const demands = delayGrants(store, (count) => {
+      if (count === 3) stop.abort();
+    });
+    store.apply({ type: 'leaseRevoke', id: idle.lease });
+    await working;
+    expect(demands).toEqual([0, 0, 0]);
+  });
+
+  test('a take claims no job once its client has seen such a grant', async () => {
+    await using store = await StoreNode.start();
+    await using db = await connect(store.node.url, { timeoutMs: TTL.ttlMs });
+    let stop = new AbortController();
+    const demands = delayGrants(store, () => stop.abort());
+    for (let call = 0; call < 3; call += 1) {
+      stop = new AbortController();
+      const taken = db.queue('a').take({ ...SHORT_TTL, signal: stop.signal });
+      await expect(taken).rejects.toMatchObject({ code: 'ABORTED' });
+    }
+    expect(demands).toEqual([1, 0, 0]);
+  });
+
+  test('a take claims no job while its client cannot learn the outcome of the previous grant', async () => {
+    await using store = await StoreNode.start();
+    await using db = await connect(store.node.url, { retry: false });
+    const stop = new AbortController();
+    afterFirstWrite(store, () => stop.abort());
+    reject(store, 'resolve', 'OVERLOADED');
+    await expect(db.lock('a', { ...TTL, signal: stop.signal })).rejects.toMatchObject({ code: 'ABORTED' });
+    await db.queue('a').push('job');
+    const take = async (): Promise<void> => await (await db.queue('a').take(TTL)).done();
+    expect(await commitsOf(store, take)).toEqual(['leaseGrant + queueTake', 'queueTake', 'queueTake']);
+  });
 });
