@@ -8,6 +8,7 @@
 import { writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 
+import { numberOf } from '../../test/support/number-of.ts';
 import { type Measured, report } from './calls/report.ts';
 import { type Entrant, measureRow, warmUp } from './calls/rounds.ts';
 import { ROWS } from './calls/rows.ts';
@@ -42,7 +43,11 @@ if (flags.help) {
 }
 const rows = ROWS.filter(({ name }) => new RegExp(flags.rows, 'u').test(name));
 if (rows.length === 0) throw new Error(`no row matches ${flags.rows}; --help lists them`);
-const duration = { minRounds: Number(flags.rounds), minMs: 1_000 * Number(flags.seconds) };
+const duration = {
+  minRounds: numberOf('--rounds', flags.rounds),
+  minMs: 1_000 * numberOf('--seconds', flags.seconds),
+};
+const warmUpMs = 1_000 * numberOf('--warm-up', flags['warm-up']);
 
 await using clusters = new AsyncDisposableStack();
 const entrants: Entrant[] = [];
@@ -50,7 +55,7 @@ for (const each of await prepareContenders(flags)) {
   const instance = clusters.adopt(await each.contender.start(3), (started) => started.stop());
   entrants.push({ ...each, instance });
 }
-for (const entrant of entrants) await warmUp(entrant, 1_000 * Number(flags['warm-up']));
+for (const entrant of entrants) await warmUp(entrant, warmUpMs);
 
 const measured: Measured[] = [];
 const failures: string[] = [];
