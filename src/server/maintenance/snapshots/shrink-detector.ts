@@ -35,7 +35,9 @@ export class ShrinkDetector {
     this.#addedBytesAtCheck = machine.addedHistoryBytes;
     const bytes = machine.estimatedBytes;
     const shrunkBytes = Math.max(0, (older?.bytes ?? 0) - (newest?.bytes ?? 0));
-    this.#peakBytes = { older: bytes + shrunkBytes, newest: bytes, attempt: bytes };
+    // The copy of a backup is always replaced, because it has the deleted values of the original cluster.
+    const newestBytes = machine.isFromCopiedBackup ? Number.POSITIVE_INFINITY : bytes;
+    this.#peakBytes = { older: bytes + shrunkBytes, newest: newestBytes, attempt: bytes };
   }
 
   onEntryApplied(): void {

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 
+import { StateRestorer } from '../../../../../src/kv/index.ts';
 import { ShrinkDetector } from '../../../../../src/server/maintenance/snapshots/shrink-detector.ts';
 import { compact, put, Store } from '../../../kv/store.ts';
 
@@ -21,4 +22,20 @@ test('compaction every five minutes causes additional snapshots only after the l
     detector.onSnapshotCreated();
   }
   expect(dueAtMinutes).toEqual([61, 62, 65, 66]);
+});
+
+test('the copy of a backup is replaced by two snapshots, however little history it has', () => {
+  const store = new Store();
+  store.run(put('key', 'old'), put('key', 'new'));
+  const restorer = new StateRestorer();
+  for (const row of [...store.machine.capture().pages()].flat()) restorer.add(row);
+  restorer.add({ type: 'newCluster', revision: 1_000, clusterId: 'ab' });
+  const detector = new ShrinkDetector(restorer.finish(), []);
+  const due = [1, 2, 3].map(() => {
+    const isDue = detector.check(1024 * 1024);
+    detector.onSnapshotStarted();
+    detector.onSnapshotCreated();
+    return isDue;
+  });
+  expect(due).toEqual([true, true, false]);
 });
