@@ -32,10 +32,14 @@ import { ShrinkDetector } from './shrink-detector.ts';
 const MIN_PAUSE_MS = 4;
 /**
  * The log must grow by this many times the size of the last snapshot before its size triggers the next one.
- * So those snapshots write at most half as many bytes as the log. Likewise, the log's replay time triggers a
- * snapshot only when it is this many times the time to load the last snapshot.
+ * So those snapshots write at most half as many bytes as the log.
  */
 const LOG_TO_STATE_RATIO = 2;
+/**
+ * The log's replay time triggers a snapshot only when it is this many times the time to load the last one. At
+ * 2, the additional snapshots cost a tenth more CPU time under a full load of puts.
+ */
+const REPLAY_TO_LOAD_RATIO = 3.5;
 /**
  * Under light load, this share of the usual log growth makes a snapshot due, which saves disk space and
  * restart time. The load is light if snapshots are `LIGHT_LOAD_INTERVAL_MS` apart and average less than 128
@@ -46,7 +50,7 @@ const LIGHT_LOAD_INTERVAL_MS = 120_000;
 const LIGHT_LOAD_BYTES_PER_MS = 128;
 /**
  * A snapshot is due when a restart would take this long to replay the log. The goal is that a restarted node
- * serves within three seconds. For a large state the limit is higher (`LOG_TO_STATE_RATIO`).
+ * serves within three seconds. For a large state the limit is higher (`REPLAY_TO_LOAD_RATIO`).
  */
 const MAX_REPLAY_MS = 1_500;
 /**
@@ -340,7 +344,7 @@ export class SnapshotBuilder {
     const replayMs = this.#log.replayMs - this.#logBefore.replayMs;
     return (
       bytes >= share * Math.max(everyLogBytes, LOG_TO_STATE_RATIO * stateBytes) ||
-      replayMs >= Math.max(MAX_REPLAY_MS, share * LOG_TO_STATE_RATIO * RESTORE_MS_PER_BYTE * stateBytes)
+      replayMs >= Math.max(MAX_REPLAY_MS, share * REPLAY_TO_LOAD_RATIO * RESTORE_MS_PER_BYTE * stateBytes)
     );
   }
 
