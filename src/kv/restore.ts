@@ -146,7 +146,6 @@ export class StateRestorer {
     if (scalars.compactRevision > history.compactRevision) history.compact(scalars.compactRevision);
     this.#state.restore(scalars);
     for (const row of this.#newClusters) resetStateForNewCluster(this.#state, row);
-    this.#state.isFromCopiedBackup = this.#newClusters.length > 0;
     return new StateMachine(this.#state);
   }
 }

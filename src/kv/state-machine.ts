@@ -241,11 +241,6 @@ export class StateMachine {
     return this.#state.putCount;
   }
 
-  /** Whether the state was loaded from the copy of a backup, which also has what the restore has discarded. */
-  get isFromCopiedBackup(): boolean {
-    return this.#state.isFromCopiedBackup;
-  }
-
   /** The approximate size of the keys and their values. */
   get recordBytes(): number {
     const { records } = this.#state.tables;

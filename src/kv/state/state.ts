@@ -72,8 +72,6 @@ export class KvState extends ApplyProgress {
   readonly unfinished = new PartiallyAppliedEntry(this.meter);
   /** See `StateMachine.sortKeysAt`. Not replicated. */
   sortKeysAtIndex = Number.POSITIVE_INFINITY;
-  /** See `StateMachine.isFromCopiedBackup`. Not replicated. */
-  isFromCopiedBackup = false;
 
   constructor(stateLimits: StateLimits = STATE_LIMITS, memory: MemoryOptions = ALL_IN_MEMORY) {
     super();

@@ -9,6 +9,8 @@
 import type { StateMachine } from '../../../kv/index.ts';
 import type { SnapshotManifest } from '../../../storage/index.ts';
 
+type SnapshotFacts = Pick<SnapshotManifest, 'bytes' | 'terms'>;
+
 /** The interval between calls of `check`. */
 export const SHRINK_CHECK_INTERVAL_MS = 60_000;
 /**
@@ -17,6 +19,14 @@ export const SHRINK_CHECK_INTERVAL_MS = 60_000;
  * load.
  */
 const REFILL_CHECKS = 10;
+
+/**
+ * Only a restored cluster's first snapshot has no terms. It is always replaced, because it can be a copy of the
+ * backup, with the deleted values of the original cluster.
+ */
+function isFromRestore(manifest: SnapshotFacts | undefined): boolean {
+  return manifest?.terms.length === 0;
+}
 
 export class ShrinkDetector {
   readonly #machine: StateMachine;
@@ -30,14 +40,16 @@ export class ShrinkDetector {
   /**
    * `machine` must hold the state of the newest snapshot. Replaying the log then restores the later peaks.
    */
-  constructor(machine: StateMachine, [newest, older]: readonly SnapshotManifest[]) {
+  constructor(machine: StateMachine, [newest, older]: readonly SnapshotFacts[]) {
     this.#machine = machine;
     this.#addedBytesAtCheck = machine.addedHistoryBytes;
     const bytes = machine.estimatedBytes;
     const shrunkBytes = Math.max(0, (older?.bytes ?? 0) - (newest?.bytes ?? 0));
-    // The copy of a backup is always replaced, because it has the deleted values of the original cluster.
-    const newestBytes = machine.isFromCopiedBackup ? Number.POSITIVE_INFINITY : bytes;
-    this.#peakBytes = { older: bytes + shrunkBytes, newest: newestBytes, attempt: bytes };
+    this.#peakBytes = {
+      older: isFromRestore(older) ? Number.POSITIVE_INFINITY : bytes + shrunkBytes,
+      newest: isFromRestore(newest) ? Number.POSITIVE_INFINITY : bytes,
+      attempt: bytes,
+    };
   }
 
   onEntryApplied(): void {

@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
 
-import { StateRestorer } from '../../../../../src/kv/index.ts';
 import { ShrinkDetector } from '../../../../../src/server/maintenance/snapshots/shrink-detector.ts';
 import { compact, put, Store } from '../../../kv/store.ts';
 
@@ -24,18 +23,23 @@ test('compaction every five minutes causes additional snapshots only after the l
   expect(dueAtMinutes).toEqual([61, 62, 65, 66]);
 });
 
-test('the copy of a backup is replaced by two snapshots, however little history it has', () => {
-  const store = new Store();
-  store.run(put('key', 'old'), put('key', 'new'));
-  const restorer = new StateRestorer();
-  for (const row of [...store.machine.capture().pages()].flat()) restorer.add(row);
-  restorer.add({ type: 'newCluster', revision: 1_000, clusterId: 'ab' });
-  const detector = new ShrinkDetector(restorer.finish(), []);
-  const due = [1, 2, 3].map(() => {
-    const isDue = detector.check(1024 * 1024);
-    detector.onSnapshotStarted();
-    detector.onSnapshotCreated();
-    return isDue;
-  });
-  expect(due).toEqual([true, true, false]);
-});
+const RESTORED = { bytes: 100, terms: [] };
+const OWN = { bytes: 100, terms: [{ from: 2, term: 2, id: 1 }] };
+
+test.for([
+  { snapshots: 'that of a restore', manifests: [RESTORED], expected: [true, true, false] },
+  { snapshots: 'its own and that of a restore', manifests: [OWN, RESTORED], expected: [true, false, false] },
+  { snapshots: 'its own', manifests: [OWN, OWN], expected: [false, false, false] },
+])(
+  'a node replaces only the snapshot of a restore when it starts with $snapshots',
+  ({ manifests, expected }) => {
+    const detector = new ShrinkDetector(new Store().machine, manifests);
+    const due = expected.map(() => {
+      const isDue = detector.check(1024 * 1024);
+      detector.onSnapshotStarted();
+      detector.onSnapshotCreated();
+      return isDue;
+    });
+    expect(due).toEqual(expected);
+  },
+);
