@@ -1,5 +1,5 @@
 /** One cluster of a contender, with its load generator. */
-import type { Instance } from './contenders/contract.ts';
+import type { Instance, Server } from './contenders/contract.ts';
 import { WarmGenerator } from './generator.ts';
 import { KEY_COUNT } from './keys.ts';
 import { PHASES, type Trial, type Workload } from './scenarios/contract.ts';
@@ -40,12 +40,17 @@ export class Cluster {
     return trial;
   }
 
+  /** A server that has exited, as on a full volume, fails its cluster's turns and not the whole run. */
+  get #liveServers(): readonly Server[] {
+    return this.#instance?.servers.filter(({ alive }) => alive) ?? [];
+  }
+
   pause(): void {
-    for (const server of this.#instance?.servers ?? []) server.pause();
+    for (const server of this.#liveServers) server.pause();
   }
 
   resume(): void {
-    for (const server of this.#instance?.servers ?? []) server.resume();
+    for (const server of this.#liveServers) server.resume();
   }
 
   async close(): Promise<void> {

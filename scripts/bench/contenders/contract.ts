@@ -2,6 +2,7 @@
 
 export interface Server {
   readonly id: string;
+  readonly alive: boolean;
   readonly pid: number;
   readonly dataDir: string;
   /** The ports on which the server listens, beginning with those for clients and peers. */
