@@ -161,13 +161,13 @@ test('a crash at any step of opening the log loses no acknowledged write', TIMEO
 test('an error while the node serves loses no acknowledged write', TIMEOUT, async () => {
   await using traced = await TracedNode.create(group, library);
   await traced.start();
-  const startOperations = (await traced.trace()).length;
+  const start = (await traced.trace()).map(kindOf);
   await serveUntil(traced, () => hasPerformed(traced, SERVING_KINDS));
   expect(await hasPerformed(traced, SERVING_KINDS)).toBe(true);
-  const kinds = new Set((await traced.trace()).slice(startOperations).map(kindOf));
+  const kinds = new Set((await traced.trace()).slice(start.length).map(kindOf));
   await checkCases([...kinds].flatMap(errorsIn), async (node, fault) => {
-    await node.start();
-    await node.inject(fault);
-    await serveUntil(node, () => node.wasInjected());
+    // Injected before the start, because some kinds occur only once, just after the node is ready.
+    await startWith(node, { ...fault, skip: start.filter((kind) => kind === fault.operation).length });
+    if (node.alive) await serveUntil(node, () => node.wasInjected());
   });
 });
