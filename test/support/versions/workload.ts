@@ -52,6 +52,8 @@ export async function runWorkload(cluster: Cluster, build: Checkout): Promise<Re
   await withWire(node, importKeys);
   await withWire(node, (wire) => examineManyKeys(wire, db));
   await writeKeys(db);
+  // With a session, a lock sends an ordered write, which builds before 0.3.0 reject.
+  await writeWithFence(await cluster.connect({ sessions: false }));
   await addUser(node);
   await withWire(node, (wire) => useSessionsAndLeases(wire, db));
   await quorate('member', 'add', 'n9');
@@ -131,6 +133,9 @@ async function writeKeys(db: Db): Promise<void> {
   await db.put('expiring', 'x', { ttlMs: DAY_MS });
   await db.increment('expiring counter', 1, { ttlMs: DAY_MS });
   await db.queue('jobs').push('later', { type: 'mail', delayMs: DAY_MS, dedupId: 'once', dedupMs: DAY_MS });
+}
+
+async function writeWithFence(db: Db): Promise<void> {
   const lock = await db.lock('nightly', { ttlMs: DAY_MS });
   await db.fences.set('nightly/', { lock: 'nightly' });
   await db.fences.set('weekly/', { lock: 'nightly' });
