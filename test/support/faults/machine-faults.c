@@ -12,8 +12,8 @@
  *
  * Without a page, QUORATE_TEST_SYNC=lies skips every sync from the start, including those of O_DSYNC.
  *
- * The ledger contains the length of each file at its last sync: device, inode and size, 8 bytes each. It is used to
- * simulate a power cut: everything after that length is removed.
+ * The ledger contains the written length of each file at its last sync: device, inode and length, 8 bytes each. It is
+ * used to simulate a power cut: everything after that length is removed.
  */
 #define _GNU_SOURCE
 #include <dlfcn.h>
@@ -131,6 +131,12 @@ static void die(void) {
   _exit(128 + SIGKILL);
 }
 
+/* LevelDB's write-ahead log has zeros after its writer's position, so later writes do not change its size. */
+static int64_t written_bytes(int file, const struct stat *status) {
+  off_t position = (fcntl(file, F_GETFL) & O_ACCMODE) == O_WRONLY ? lseek(file, 0, SEEK_CUR) : 0;
+  return position > 0 ? position : status->st_size;
+}
+
 static int sync_file(int file, int (*real)(int)) {
   int dies = __atomic_add_fetch(&orders->begun, 1, __ATOMIC_SEQ_CST) == orders->dies_at;
   if (dies && !orders->dies_after) die();
@@ -143,7 +149,7 @@ static int sync_file(int file, int (*real)(int)) {
   int known = fstat(file, &before);
   int result = real(file);
   if (result == 0 && known == 0 && ledger >= 0) {
-    int64_t line[3] = {(int64_t)before.st_dev, (int64_t)before.st_ino, (int64_t)before.st_size};
+    int64_t line[3] = {(int64_t)before.st_dev, (int64_t)before.st_ino, written_bytes(file, &before)};
     if (write(ledger, line, sizeof line) != sizeof line) abort();
   }
   if (dies) die();
