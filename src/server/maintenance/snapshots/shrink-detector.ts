@@ -4,7 +4,7 @@
  * check.
  *
  * Sizes are compared only with earlier values of the same estimate, so a state that does not shrink is never
- * rewritten.
+ * rewritten, except after a restore.
  */
 import type { StateMachine } from '../../../kv/index.ts';
 import type { SnapshotManifest } from '../../../storage/index.ts';
