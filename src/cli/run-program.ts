@@ -26,6 +26,7 @@ import { reportInterruptedChange } from './terminal/interrupted-change.ts';
 import type { Io } from './terminal/io.ts';
 import { isJournal } from './terminal/journal.ts';
 import { protectOutput } from './terminal/private-output.ts';
+import { Progress } from './terminal/progress.ts';
 import { StopSignals, stdoutClosed } from './terminal/stop-signals.ts';
 
 export interface ProgramContext {
@@ -40,11 +41,13 @@ export type AddCommands = (program: Command, context: ProgramContext) => void;
 /** Runs one command line and returns the exit code. Never throws. */
 export async function runProgram(addCommands: AddCommands, argv: readonly string[], io: Io): Promise<number> {
   let code: number = EXIT.ok;
+  using progress = new Progress(io);
   const program = createProgram(addCommands, withEscapedStderr(io), (ended) => {
     code = ended;
   });
   if (argv.includes('--all')) restoreFullHelp(program);
   const printError = (error: QuorateError): void => {
+    progress.reportStop({ isInterrupted: error.code === 'ABORTED' });
     const text = formatError(error, wantsJson(argv, io), hasColor(io.stderr, io.env), findClusterFlags(argv));
     // The prefix gives a line the syslog priority "err".
     io.stderr.write(isJournal(io.stderr, io.env) ? text.replaceAll(/^.+/gmu, '<3>$&') : text);

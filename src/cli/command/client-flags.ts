@@ -13,6 +13,7 @@ import { type ConnectionSettings, credentialsOf } from '../cluster/connection.ts
 import { hasColor, withCliUnavailableHint } from '../terminal/format-error.ts';
 import type { Io } from '../terminal/io.ts';
 import { OUTPUT_FORMATS, Output, type OutputFormat } from '../terminal/output.ts';
+import { progressOf } from '../terminal/progress.ts';
 import type { CommandContext } from './context.ts';
 import { applyEnvVariables, choiceParser, envFlag, parseDirectoryPath, parseDuration } from './flags.ts';
 import { requireAllowEmpty } from './omitted-values.ts';
@@ -139,7 +140,18 @@ export async function withClient(
   if (signal.aborted) close();
   try {
     const printNotice = (line: string): void => void io.stderr.write(`${line}\n`);
-    await use({ db, connection, timeoutMs, out, stdin, printNotice, interrupt: signal, setExitCode });
+    const progress = progressOf(io.stderr);
+    await use({
+      db,
+      connection,
+      timeoutMs,
+      out,
+      stdin,
+      progress,
+      printNotice,
+      interrupt: signal,
+      setExitCode,
+    });
   } catch (error) {
     throw withCliUnavailableHint(error);
   } finally {
@@ -170,6 +182,7 @@ async function readValueFromStdin({ stdin, stderr }: Io, signal: AbortSignal): P
   }
   const printNotice = (line: string): void => void stderr.write(`${line}\n`);
   const hasTerminal = stdin.isTTY === true;
+  using _ = progressOf(stderr).pause();
   if (hasTerminal) printNotice('reading the value from the terminal; press Ctrl-D to finish');
   // If the parent process never closes standard input, this command seems to hang. Tell the user what it
   // waits for.

@@ -8,12 +8,15 @@ import { invalidArgumentError, type QuorateError } from '../../wire/errors.ts';
 import type { RequestContext } from '../cluster/connection.ts';
 import type { ExitCode } from '../terminal/exit-codes.ts';
 import type { Output } from '../terminal/output.ts';
+import type { Progress } from '../terminal/progress.ts';
 
 export interface CommandContext extends RequestContext {
   readonly db: Db;
   readonly out: Output;
   readonly stdin: () => Promise<Uint8Array>;
-  /** Prints a progress or status message on standard error. */
+  /** Shows how far a slow step is. */
+  readonly progress: Progress;
+  /** Prints a status message on standard error. */
   readonly printNotice: (line: string) => void;
   /**
    * Aborts when the user interrupts the command. It is null in a script that is piped to the `demo` shell.

@@ -4,6 +4,7 @@ import { Writable } from 'node:stream';
 
 import { QuorateError } from '../../wire/errors.ts';
 import type { Io } from './io.ts';
+import { progressOf } from './progress.ts';
 
 /** Returns the line that the user types. Rejects with ABORTED after Ctrl-C or Ctrl-D. */
 export async function promptForLine(
@@ -11,6 +12,7 @@ export async function promptForLine(
   question: string,
   { isSecret }: { readonly isSecret: boolean },
 ): Promise<string> {
+  using _ = progressOf(stderr).pause();
   const silent = new Writable({ write: (_chunk, _encoding, done) => done() });
   const lines = createInterface({ input: stdin, output: silent, terminal: isSecret });
   stderr.write(question);
