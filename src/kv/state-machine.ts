@@ -26,7 +26,7 @@ import type { RevisionPeriod } from './history/revision-times.ts';
 import { estimateKeyCount, estimateReplayKeyCount } from './operations/estimate.ts';
 import { executeEntryRequests } from './operations/execute-operations.ts';
 import { runMetadataQuery } from './operations/execute-queries.ts';
-import { restrictQueueTake } from './operations/queue-operations.ts';
+import { hasRoomForPause, restrictQueueTake } from './operations/queue-operations.ts';
 import { runReadTxn } from './operations/txn.ts';
 import { DrainReserve } from './queues/drain-reserve.ts';
 import { type QueueDepths, queueDepths } from './queues/queue-depths.ts';
@@ -295,6 +295,11 @@ export class StateMachine {
    */
   restrictQueueTake(take: OperationOf<'queueTake'>, principal: Principal): OperationOf<'queueTake'> | null {
     return restrictQueueTake(this.#state, take, principal);
+  }
+
+  /** Returns whether the leader of a full store may append the pause. It adds one key. */
+  hasRoomForPause(pause: OperationOf<'queuePause'>, principal: Principal): boolean {
+    return hasRoomForPause(this.#state, pause, principal);
   }
 
   /**

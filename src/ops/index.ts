@@ -10,7 +10,7 @@ import { importAbort, importBatch, importBegin, importFinish } from './imports.t
 import { increment } from './increment.ts';
 import { leaseExpire, leaseGrant, leaseLimitSet, leaseRenew, leaseRevoke } from './leases.ts';
 import { put } from './put.ts';
-import { queuePush, queueRetry, queueTake } from './queues.ts';
+import { queuePause, queuePush, queueRetry, queueTake } from './queues.ts';
 import type { Read, ReadResult } from './reads.ts';
 import type { Revision } from './records.ts';
 import { resolve, sessionClose, sessionExpire, sessionOpen, sessionRenew } from './sessions.ts';
@@ -47,6 +47,7 @@ export const OPS = {
   queueTake,
   queueRetry,
   loginRenew,
+  queuePause,
 };
 
 type Ops = typeof OPS;

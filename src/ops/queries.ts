@@ -67,6 +67,16 @@ const QUERIES = {
     request: {},
     response: { maxLeases: 'count', leaseCount: 'count' },
   }),
+  /**
+   * Returns the cluster time, to which the times in the state of a job refer. Nodes of 0.3 do not know this
+   * query, so a client sends it only for a state that proves feature level 0.4.
+   */
+  clusterTime: defineQuery({
+    tag: 12,
+    permission: 'owner',
+    request: {},
+    response: { clusterTimeMs: 'count' },
+  }),
 };
 
 export type QueryName = keyof typeof QUERIES;

@@ -13,9 +13,11 @@
  *   ~queue/mails#idle/LEASE      the worker waits for the deletion of this key. It is attached to the lease
  *   ~queue/mails#alone/LEASE     the worker runs a suspect, or finishes its other jobs to do so. It is attached to the lease
  *   ~queue/mails#woken/LEASE     the worker has not yet reacted to that deletion. If this expires, others are woken
- *   ~queue/mails#schedule/NAME   a schedule. Only the SDK reads it, and the next two keys
+ *   ~queue/mails#paused/         no job may be claimed while this key exists
+ *   ~queue/mails#schedule/NAME   a schedule. Only the SDK reads its value, and the next two keys
  *   ~queue/mails#template/NAME   the payload of the jobs of that schedule
  *   ~queue/mails#lastRun/NAME    the time of its latest job that has started, with a TTL
+ *   ~queue/mails#lastJob/NAME    the `LastJob` of the schedule, which the state machine writes
  *
  *   push ─► delayed ─► waiting ─► running ─► (done)
  *              ▲          ▲        │  └────► dead
@@ -41,9 +43,9 @@ export type JobStatus = (typeof JOB_STATUSES)[number];
 export const STATE_DIRECTORIES = ['waiting', 'suspect', 'delayed', 'running', 'dead'] as const;
 type StateDirectory = (typeof STATE_DIRECTORIES)[number];
 type WorkerDirectory = 'worker' | 'idle' | 'alone' | 'woken';
-type ScheduleDirectory = 'schedule' | 'template' | 'lastRun';
+type ScheduleDirectory = 'schedule' | 'template' | 'lastRun' | 'lastJob';
 export type QueueDirectory =
-  StateDirectory | WorkerDirectory | ScheduleDirectory | 'item' | 'dedup' | 'dedupId';
+  StateDirectory | WorkerDirectory | ScheduleDirectory | 'item' | 'dedup' | 'dedupId' | 'paused';
 
 export function statusOfDirectory(dir: StateDirectory): JobStatus {
   return dir === 'suspect' ? 'waiting' : dir;
@@ -120,6 +122,16 @@ export interface JobState extends RetrySettings, JobOccurrence, JobFailure {
    * dead-lettered.
    */
   readonly runsAlone?: true | undefined;
+  /** The cluster time at which a worker last claimed the job. Absent before feature level 0.4. */
+  readonly startedAtMs?: number | undefined;
+}
+
+/** The job of a schedule whose first attempt started last. */
+export interface LastJob extends Pick<JobOccurrence, 'occurrenceMs'> {
+  /** The JOB of its keys. */
+  readonly job: string | undefined;
+  /** Distinguishes a completed job from a removed one, because neither leaves a key. */
+  readonly isDone: boolean;
 }
 
 /** Its settings apply where a job has none. */
@@ -191,6 +203,17 @@ export function parseJobState(json: string): JobState {
     failedAtMs: countOf(fields['failedAtMs'], MAX_DATE_MS),
     runsAlone: fields['runsAlone'] === true || undefined,
     ...retrySettingsOf(fields),
+    startedAtMs: countOf(fields['startedAtMs']),
+  };
+}
+
+export function parseLastJob(json: string): LastJob {
+  const fields = parseFields(json);
+  const { job } = fields;
+  return {
+    job: typeof job === 'string' && JOB_ID.test(job) ? job : undefined,
+    occurrenceMs: countOf(fields['occurrenceMs'], MAX_DATE_MS),
+    isDone: fields['isDone'] === true,
   };
 }
 

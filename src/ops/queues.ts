@@ -141,8 +141,22 @@ export const queueRetry = defineOp({
 });
 
 /**
- * Declares a deletion, so that workers can drain a full store. kv/queues/drain-reserve.ts bounds what they
- * add.
+ * Pauses or resumes a queue. While it is paused, a take claims no job and makes its worker idle, so a worker
+ * needs no knowledge of pauses. Resuming wakes idle workers for the waiting jobs.
+ */
+export const queuePause = defineOp({
+  tag: 29,
+  since: 4,
+  priority: 'normal',
+  permission: 'keys',
+  request: { key: 'queue', isPaused: 'bool' },
+  response: { wasPaused: 'bool' },
+  uses: movesJobs,
+});
+
+/**
+ * Declares a deletion, so that a full store can be drained or paused. kv/queues/drain-reserve.ts bounds what
+ * that adds.
  */
 function movesJobs({ key }: { readonly key: Bytes }): readonly KeyAccess[] {
   const end = key.map((byte, at) => (at === key.length - 1 ? byte + 1 : byte));

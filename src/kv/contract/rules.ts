@@ -23,6 +23,10 @@ export interface Rules {
   readonly findShare: (workers: QueueWorkers, taker: Taker) => Generator<unknown, number | null>;
   /** Whether a take wakes workers for the jobs that it leaves. */
   readonly wakesForRemainingJobs: boolean;
+  /** Whether the key `paused/` keeps workers from claiming jobs. */
+  readonly pausesQueues: boolean;
+  /** Whether a claim stores its time, and a schedule's job is recorded in `lastJob/`. */
+  readonly recordsJobStarts: boolean;
   /** Whether a write is executed behind a predecessor that has failed with LEASE_EXISTS. */
   readonly followsCollidingGrant: boolean;
 }

@@ -1,6 +1,7 @@
 /**
  * The rules of feature level 0.3 (directory format 10). A job wakes the worker that holds the fewest jobs, and
- * a take claims no more than would make all workers equally busy. Only `delayMs` delays a job.
+ * a take claims no more than would make all workers equally busy. Only `delayMs` delays a job, and no
+ * queue is paused.
  */
 import { sumBy } from '../../base/sum.ts';
 import { parseJobState } from '../../ops/queue-records.ts';
@@ -9,11 +10,13 @@ import type { AvailableWorker, QueueWorkers, Rules, Taker } from '../contract/ru
 
 export const LEVEL_0_3_RULES: Rules = {
   limitsExaminedKeys: true,
-  parseJobState,
+  parseJobState: (json) => ({ ...parseJobState(json), startedAtMs: undefined }),
   parseRunAtMs: () => undefined,
   chooseWorkers: chooseLeastBusy,
   findShare,
   wakesForRemainingJobs: true,
+  pausesQueues: false,
+  recordsJobStarts: false,
   followsCollidingGrant: true,
 };
 

@@ -26,6 +26,7 @@ const HANDLERS: {
     maxLeases: leases.quotas.maxRows,
     leaseCount: leases.size,
   }),
+  clusterTime: (_state, _query, { nowMs }) => ({ type: 'clusterTime', clusterTimeMs: Math.floor(nowMs) }),
 };
 
 /** Runs a query. The caller must have checked the permission that its description requires. */

@@ -3,6 +3,7 @@
 import type { FailureResponse } from '../../ops/failures.ts';
 import type { OperationHandlers, OperationOf, QueueName, ResponseOf } from '../../ops/index.ts';
 import {
+  type JobState,
   parseJobState,
   parseStoredJobId,
   parseWorkerState,
@@ -11,18 +12,20 @@ import {
   workerIdOf,
 } from '../../ops/queue-records.ts';
 import { MAX_BYTES_PER_TAKE, MAX_JOBS_PER_TAKE, maxClaimsPerWorker } from '../../ops/queues.ts';
-import { type Bytes, type KvRecord, NO_LEASE } from '../../ops/records.ts';
+import { type Bytes, type KvRecord, keyWeight, NO_LEASE } from '../../ops/records.ts';
 import type { JobCompletion } from '../../ops/spec.ts';
 import type { Principal } from '../contract/principal.ts';
 import { YIELD_THRESHOLD_US } from '../cost/meter.ts';
 import { findRenewableLease } from '../leases/lease-operations.ts';
 import type { StoredLease } from '../leases/lease-table.ts';
+import { findSchedule, recordCompletion, recordStarts } from '../queues/last-jobs.ts';
 import { encodeJson, encodeState, NO_EXPIRY, NO_VALUE, StoredQueue } from '../queues/stored-queue.ts';
 import type { RowNumber } from '../rows/record-rows.ts';
 import type { KvState } from '../state/state.ts';
 import { keyToLatin1, latin1ToBytes, prefixTextRange } from '../tables/key-text.ts';
 
 type Take = OperationOf<'queueTake'>;
+type Pause = OperationOf<'queuePause'>;
 type TakeResponse = ResponseOf<'queueTake'>;
 
 /** The length to which errors and worker names are truncated while the store is full. */
@@ -32,6 +35,7 @@ export const QUEUE_HANDLERS: OperationHandlers<KvState, QueueName> = {
   queuePush: push,
   queueTake: take,
   queueRetry: retry,
+  queuePause: (state, request) => chargeToReserve(state, request.key, setPaused(state, request)),
 };
 
 function* push(
@@ -80,6 +84,36 @@ function* retry(
   return { type: 'queueRetry', revision: state.revision, wasDead };
 }
 
+function* setPaused(state: KvState, { key, isPaused }: Pause): Generator<unknown, ResponseOf<'queuePause'>> {
+  const queue = new StoredQueue(state, keyToLatin1(key));
+  const wasPaused = queue.find('paused', '') !== undefined;
+  const weight = keyWeight(queue.key('paused', '').length);
+  if (isPaused && !wasPaused) {
+    queue.put('paused', '', NO_VALUE, NO_EXPIRY);
+    state.drainReserve?.countPause(weight);
+  } else if (wasPaused && !isPaused) {
+    queue.remove('paused', '');
+    state.drainReserve?.countPause(-weight);
+    queue.wakeForWaitingJobs();
+    yield* queue.wakeWorkers();
+  }
+  return { type: 'queuePause', revision: state.revision, wasPaused };
+}
+
+/** See `StateMachine.hasRoomForPause`. */
+export function hasRoomForPause(state: KvState, { key, isPaused }: Pause, principal: Principal): boolean {
+  const queue = new StoredQueue(state, keyToLatin1(key));
+  // Failing jobs use up the reserve, which must not prevent the pause that stops them. A full store accepts no
+  // new jobs, so these pauses are bounded too.
+  const hasJobs = state.tables.records.order.isSorted && queue.has('item');
+  if (!isPaused || queue.isPaused || hasJobs) return true;
+  return state.drainReserve?.hasRoom(principal, keyToLatin1(key), 1 / 2) ?? true;
+}
+
+function chargeToReserve<T>(state: KvState, key: Bytes, work: Generator<unknown, T>): Generator<unknown, T> {
+  return state.drainReserve?.charge(state.principal, keyToLatin1(key), work) ?? work;
+}
+
 function take(state: KvState, request: Take): FailureResponse | Generator<unknown, TakeResponse> {
   const { revision } = state;
   const lease = findRenewableLease(state, request.lease);
@@ -96,8 +130,7 @@ function take(state: KvState, request: Take): FailureResponse | Generator<unknow
   const keysInQueue = last === null ? 0 : lease.keys.count(prefixTextRange(keyToLatin1(request.key)));
   if (request.number !== (last?.version ?? 0) + 1 || lease.keys.size > keysInQueue) return fenced;
   const claimCount = lease.keys.count(prefixTextRange(queue.key('running', '')));
-  const work = endAndClaim(state, queue, request, claimCount);
-  return state.drainReserve?.charge(state.principal, keyToLatin1(request.key), work) ?? work;
+  return chargeToReserve(state, request.key, endAndClaim(state, queue, request, claimCount));
 }
 
 /** See `StateMachine.restrictQueueTake`. */
@@ -144,8 +177,10 @@ function* endAndClaim(
   const maxJobs = Math.min(request.maxJobs, maxClaimsPerWorker(request.key) - claimCount + ends.size);
   // A worker with a single slot loses nothing by running a job alone, so any number of those may do it.
   const hasOneSlot = request.maxJobs === 1 && request.mayRunAlone;
+  const { isPaused } = queue;
   const takesSuspect =
     maxJobs > 0 &&
+    !isPaused &&
     queue.has('suspect') &&
     !(request.prefersRegular && queue.has('waiting')) &&
     (hasOneSlot || queue.find('alone', self) !== undefined || queue.needsWorkerForSuspects);
@@ -153,14 +188,16 @@ function* endAndClaim(
   const taker = { id: self, load: claimCount - ends.size, room: maxJobs, isNew: request.number === 1 };
   const share = takesSuspect ? 1 : yield* state.rules.findShare(queue, taker);
   const dir = takesSuspect ? 'suspect' : 'waiting';
-  if (!isBlocked) yield* claimJobs(state, queue, batch, { dir, maxJobs: share ?? maxJobs, lease }, ends);
+  if (!isBlocked && !isPaused) {
+    yield* claimJobs(state, queue, batch, { dir, maxJobs: share ?? maxJobs, lease }, ends);
+  }
   if (takesSuspect && !hasOneSlot) queue.create('alone', self, NO_VALUE, { lease });
   else queue.remove('alone', self);
   const claimed = batch.ids.join(' ') || undefined;
   queue.put('worker', self, encodeJson({ ...worker, claimed }), { lease });
-  for (const [id, end] of ends) {
+  for (const end of ends.values()) {
     if (state.meter.stepUs >= YIELD_THRESHOLD_US) yield;
-    endAttempt(queue, id, end, worker);
+    endAttempt(state, queue, end, worker);
   }
   const { items, states } = batch;
   // A worker that has its share waits to be woken, or its next request would claim the shares of the others.
@@ -172,9 +209,7 @@ function* endAndClaim(
   if (items.length === 0 && queue.isWoken(self)) queue.wakeCount += 1;
   queue.remove('woken', self);
   // If no other worker is on its way, the jobs that this one has left need wake-ups of their own.
-  if (state.rules.wakesForRemainingJobs && !queue.has('woken')) {
-    queue.wakeCount = Math.max(queue.wakeCount, Math.min(queue.count('waiting'), MAX_JOBS_PER_TAKE));
-  }
+  if (state.rules.wakesForRemainingJobs && !queue.has('woken')) queue.wakeForWaitingJobs();
   yield* queue.wakeWorkers(self);
   const { revision } = state;
   return { type: 'queueTake', revision, token: revision, items, states, rejected, isIdle, isBlocked };
@@ -182,31 +217,42 @@ function* endAndClaim(
 
 /** Adds the first jobs of the directory to `batch`. */
 function* claimJobs(
-  { meter }: KvState,
+  { meter, rules, clusterTimeMs }: KvState,
   queue: StoredQueue,
   batch: JobBatch,
   { dir, maxJobs, lease }: Pick<Take, 'maxJobs' | 'lease'> & { readonly dir: 'waiting' | 'suspect' },
   ends: ReadonlyMap<string, JobCompletion>,
 ): Generator<unknown, void> {
+  const startedAtMs = rules.recordsJobStarts ? clusterTimeMs : undefined;
+  const claimed = new Map<string, JobState>();
   for (const id of queue.ids(dir, Math.min(maxJobs, MAX_JOBS_PER_TAKE))) {
     if (meter.stepUs >= YIELD_THRESHOLD_US) yield;
     if (ends.has(id)) continue;
     const item = queue.find('item', id);
     // A key that fails this test is left over from a change by hand, and is only removed.
     if (item !== undefined && parseStoredJobId(id) !== null && queue.find('running', id) === undefined) {
-      const encoded = encodeState(queue.job(dir, id));
+      const job = { ...queue.job(dir, id), startedAtMs };
+      const encoded = encodeState(job);
       if (!batch.add(id, item, encoded)) break;
       queue.put('running', id, encoded, { lease });
+      claimed.set(id, job);
     }
     if (item === undefined) queue.finish(id);
     queue.remove(dir, id);
   }
+  if (rules.recordsJobStarts) recordStarts(queue, claimed);
 }
 
-function endAttempt(queue: StoredQueue, id: string, end: JobCompletion, worker: WorkerState): void {
-  if (end.outcome === 'done' || !queue.hasJob(id)) queue.finish(id);
-  else if (end.outcome === 'givenBack') queue.schedule(id, queue.job('running', id), end.delayMs);
-  else queue.fail(id, end.outcome, parseJobState(queue.decode(end.failure)), worker);
+function endAttempt(state: KvState, queue: StoredQueue, end: JobCompletion, worker: WorkerState): void {
+  const id = keyToLatin1(end.job);
+  if (end.outcome === 'done' || !queue.hasJob(id)) {
+    recordCompletion(queue, id, findSchedule(state, queue, id));
+    queue.finish(id);
+  } else if (end.outcome === 'givenBack') {
+    queue.schedule(id, queue.job('running', id), end.delayMs);
+  } else {
+    queue.fail(id, end.outcome, parseJobState(queue.decode(end.failure)), worker);
+  }
   queue.remove('running', id);
 }
 

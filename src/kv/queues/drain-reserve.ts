@@ -1,7 +1,7 @@
 /**
  * Bounds the keys that workers add while the store is full. A take adds only keys with a lease or a deadline
  * (workers, claims and delayed jobs), so the reserve is refilled as jobs finish, delays elapse and leases
- * expire.
+ * expire. A pause adds one key without either, which is counted separately.
  *
  * The reserve is not replicated. Every node keeps count, and the leader checks it before it appends a take.
  */
@@ -18,10 +18,16 @@ export class DrainReserve {
   readonly #usedBy = new Map<string, number>();
   #used = 0;
   #lastWeight = 0;
+  #pauseWeight = 0;
 
   /** `measure` returns the total weight of all keys with a lease or a deadline. */
   constructor(measure: () => number) {
-    this.#measure = measure;
+    this.#measure = () => measure() + this.#pauseWeight;
+  }
+
+  /** Counts the key of a pause; a negative weight counts its removal. Call it inside `charge`. */
+  countPause(weight: number): void {
+    this.#pauseWeight += weight;
   }
 
   /**
@@ -33,13 +39,13 @@ export class DrainReserve {
     return this.#usageOf(queue) < fraction * RESERVE_KEYS - this.#used - this.#usageOf(principal);
   }
 
-  /** Runs a take, and charges its net growth to the principal and the queue. */
-  *charge<T>(principal: Principal, queue: string, take: Generator<unknown, T>): Generator<unknown, T> {
+  /** Runs a take or a pause, and charges its net growth to the principal and the queue. */
+  *charge<T>(principal: Principal, queue: string, work: Generator<unknown, T>): Generator<unknown, T> {
     this.#refill();
     const before = this.#lastWeight;
     const used = this.#used;
     const usages = [principal, queue].map((account) => ({ account, usage: this.#usageOf(account) }));
-    const response = yield* take;
+    const response = yield* work;
     this.#lastWeight = this.#measure();
     const growth = this.#lastWeight - before;
     this.#used = Math.max(0, used + growth);

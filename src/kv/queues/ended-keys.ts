@@ -4,6 +4,7 @@
  */
 import { ABANDONED_ERROR, parseQueueKey } from '../../ops/queue-records.ts';
 import { MAX_JOBS_PER_TAKE } from '../../ops/queues.ts';
+import { findSchedule, recordCompletion } from './last-jobs.ts';
 import { type QueueState, StoredQueue } from './stored-queue.ts';
 
 /**
@@ -27,7 +28,11 @@ function* moveJobsAndRemove(
 ): Generator<unknown, void> {
   const { records } = state.tables;
   const queues = new Map<string, StoredQueue>();
-  const finished: { readonly queue: StoredQueue; readonly id: string }[] = [];
+  const finished: {
+    readonly queue: StoredQueue;
+    readonly id: string;
+    readonly schedule?: string | undefined;
+  }[] = [];
   for (const text of texts) {
     const key = text.startsWith('~') ? parseQueueKey(text) : null;
     if (key === null) continue;
@@ -39,7 +44,8 @@ function* moveJobsAndRemove(
     if (dir === 'woken') queue.wakeCount += MAX_JOBS_PER_TAKE;
     if (dir === 'dedup' && queue.isInDedupWindow(id)) queue.endDedupWindow(id);
     if (!queue.hasJob(id)) {
-      if (dir === 'running' || dir === 'delayed') finished.push({ queue, id });
+      if (dir === 'running') finished.push({ queue, id, schedule: findSchedule(state, queue, id) });
+      if (dir === 'delayed') finished.push({ queue, id });
       continue;
     }
     if (dir === 'delayed') queue.endDelay(id);
@@ -49,7 +55,8 @@ function* moveJobsAndRemove(
     }
   }
   yield* removal;
-  for (const { queue, id } of finished) {
+  for (const { queue, id, schedule } of finished) {
+    recordCompletion(queue, id, schedule);
     queue.finish(id);
     yield;
   }

@@ -17,6 +17,7 @@ export interface QueueDepth {
   readonly jobs: Readonly<Record<JobStatus, number>>;
   /** The time since the oldest waiting job could have started; 0 if none waits. */
   readonly oldestAgeMs: number;
+  readonly isPaused: boolean;
 }
 
 export interface QueueDepths {
@@ -53,6 +54,7 @@ export function queueDepths(records: RecordTable, meter: WorkMeter, clusterTimeM
         dead: count('dead'),
       },
       oldestAgeMs: Math.max(0, clusterTimeMs - oldestDueAtMs(records, meter, prefix)),
+      isPaused: records.find(`${prefix}paused/`) !== undefined,
     });
   }
 }

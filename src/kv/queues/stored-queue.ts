@@ -3,6 +3,7 @@ import {
   DEFAULT_RETRY,
   type JobFailure,
   type JobState,
+  type LastJob,
   MAX_STATE_BYTES,
   MAX_WORKER_STATE_BYTES,
   maxAttemptsOf,
@@ -13,7 +14,7 @@ import {
   type WorkerState,
   workerIdOf,
 } from '../../ops/queue-records.ts';
-import { MAX_WAKEUP_WEIGHT, WAKE_TIMEOUT_MS } from '../../ops/queues.ts';
+import { MAX_JOBS_PER_TAKE, MAX_WAKEUP_WEIGHT, WAKE_TIMEOUT_MS } from '../../ops/queues.ts';
 import { type Bytes, type KeyLifetime, NO_LEASE } from '../../ops/records.ts';
 import { type AvailableWorker, type QueueWorkers, type Rules } from '../contract/rules.ts';
 import { COST_US, YIELD_THRESHOLD_US } from '../cost/meter.ts';
@@ -55,15 +56,20 @@ export class StoredQueue implements QueueWorkers {
     this.#firstEvent = state.tables.history.events.next;
   }
 
+  get isPaused(): boolean {
+    return this.#state.rules.pausesQueues && this.find('paused', '') !== undefined;
+  }
+
   get hasClaimableJobs(): boolean {
-    return this.has('waiting') || this.needsWorkerForSuspects;
+    return (this.has('waiting') && !this.isPaused) || this.needsWorkerForSuspects;
   }
 
   /**
    * At most half of the workers, but at least one, may run suspects. The others keep regular jobs flowing.
    */
   get needsWorkerForSuspects(): boolean {
-    return this.has('suspect') && this.count('alone') < Math.max(1, Math.floor(this.count('worker') / 2));
+    if (!this.has('suspect') || this.isPaused) return false;
+    return this.count('alone') < Math.max(1, Math.floor(this.count('worker') / 2));
   }
 
   count(dir: QueueDirectory): number {
@@ -257,6 +263,11 @@ export class StoredQueue implements QueueWorkers {
     this.remove('dedupId', id);
   }
 
+  /** Makes `wakeWorkers` wake a worker for each waiting job. Those that respond wake further ones. */
+  wakeForWaitingJobs(): void {
+    this.wakeCount = Math.max(this.wakeCount, Math.min(this.count('waiting'), MAX_JOBS_PER_TAKE));
+  }
+
   /** Wakes `wakeCount` idle workers. `requester` is the worker whose take this is. Call it after all other changes. */
   *wakeWorkers(requester?: string): Generator<unknown, void> {
     if (this.wakeCount === 0 && this.needsWorkerForSuspects) this.wakeCount = 1;
@@ -281,7 +292,7 @@ export function encodeState(job: JobState): Bytes {
   return whole.length <= MAX_STATE_BYTES ? whole : encodeJson({ ...job, cause: undefined, stack: undefined });
 }
 
-export function encodeJson(state: JobState | JobFailure | WorkerState): Bytes {
+export function encodeJson(state: JobState | JobFailure | LastJob | WorkerState): Bytes {
   return Buffer.from(JSON.stringify(state));
 }
 

@@ -18,6 +18,8 @@ export const RULES: Readonly<Record<RulesName, Rules>> = {
     chooseWorkers: chooseLongestIdle,
     findShare: findEqualShare,
     wakesForRemainingJobs: true,
+    pausesQueues: true,
+    recordsJobStarts: true,
     followsCollidingGrant: false,
   },
 };

@@ -14,8 +14,8 @@ import { JOB_OUTCOMES } from '../../../src/ops/spec.ts';
 import type { BackupAge } from '../../simulator/model/restore.ts';
 import type { ModelState } from '../../simulator/model/state.ts';
 import { runs } from '../../support/runs.ts';
-import { end, push, QUEUE, take } from '../../unit/kv/queue-requests.ts';
-import { between, bytes, one, request, text } from '../../unit/kv/store.ts';
+import { end, pause, push, QUEUE, take } from '../../unit/kv/queue-requests.ts';
+import { between, bytes, one, put, request, text } from '../../unit/kv/store.ts';
 import { anyInterval, type Interval, START_MS, Stamper, UNEVENTFUL } from './real-time.ts';
 import { Reference } from './reference.ts';
 
@@ -39,6 +39,8 @@ const anySettings = fc
     '{"backoffMs":9,"wallMs":7}',
     '{"attempts":-1}',
     '{"runsAlone":true}',
+    '{"schedule":"s","occurrenceMs":5,"backoffMs":0}',
+    '{"schedule":"é","startedAtMs":3}',
     'x',
     '{"a',
     'null',
@@ -105,7 +107,7 @@ const anyKey = fc.oneof(
       () =>
         `${dir}/${workerIdOf(lease)}`,
   ),
-  fc.constantFrom('dedup/x', 'waiting/!').map((key) => () => key),
+  fc.constantFrom('dedup/x', 'waiting/!', 'paused/', 'schedule/s', 'lastJob/s').map((key) => () => key),
 );
 
 const anyCorruption = fc
@@ -141,6 +143,11 @@ function anyHistory(write: fc.Arbitrary<Draw<Operation & TxnStep>>): fc.Arbitrar
       (limit): Draw =>
         () => ({ type: 'keyExpire', limit }),
     ),
+    fc.constantFrom(true, false, false).map(
+      (isPaused): Draw =>
+        () =>
+          pause(isPaused),
+    ),
     fc.constant<Draw>((state) => ({
       type: 'queueRetry',
       key: bytes(QUEUE),
@@ -172,7 +179,7 @@ function compareWithModel(steps: readonly Step[], check: (state: ModelState) => 
     expect(comparable(responses)).toEqual(comparable(model.applyBatch(batch)));
   };
   const grants = leases.map((id): Operation => ({ type: 'leaseGrant', id, ttlMs: 100 }));
-  apply(grants, UNEVENTFUL);
+  apply([...grants, put(`${QUEUE}schedule/s`, ''), put(`${QUEUE}schedule/é`, '')], UNEVENTFUL);
   for (const { draw, interval, restart } of steps) {
     if (restart === 'snapshot') {
       machine = fromSnapshot(machine);
@@ -212,6 +219,7 @@ function checkQueue(state: ModelState): void {
   expect(idsIn(state, 'dedupId')).toEqual(
     owner.filter((id) => !mayBeDone || idsIn(state, 'item').includes(id)),
   );
+  if (state.records.has(`${QUEUE}paused/`)) return;
   const hasUnservedSuspect = idsIn(state, 'suspect').length > 0 && idsIn(state, 'alone').length === 0;
   if ((idsIn(state, 'waiting').length > 0 || hasUnservedSuspect) && idsIn(state, 'idle').length > 0) {
     expect(idsIn(state, 'woken')).not.toEqual([]);

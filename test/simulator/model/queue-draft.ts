@@ -12,6 +12,7 @@ import {
   MAX_STATE_BYTES,
   MAX_WORKER_STATE_BYTES,
   parseJobState,
+  parseLastJob,
   parseQueueKey,
   parseStoredJobId,
   parseWorkerState,
@@ -60,7 +61,48 @@ export class QueueDraft {
   }
 
   job(key: string): JobState {
-    return parseJobState(this.text(key));
+    return this.parseJob(this.text(key));
+  }
+
+  parseJob(json: string): JobState {
+    const job = parseJobState(json);
+    return this.#state.rules === '0.4' ? job : { ...job, startedAtMs: undefined };
+  }
+
+  /** Returns the state with which a waiting job is claimed. */
+  startedJob(key: string): JobState {
+    const { rules, clusterTimeMs } = this.#state;
+    return { ...this.job(key), startedAtMs: rules === '0.4' ? clusterTimeMs : undefined };
+  }
+
+  isPaused(queue: string): boolean {
+    return this.#state.rules === '0.4' && this.get(`${queue}paused/`) !== undefined;
+  }
+
+  /** Records the last of the claimed jobs of each schedule that has not failed before. */
+  recordStarts(queue: string, ids: readonly string[]): void {
+    const keys = ids.map((id) => {
+      return this.job(`${queue}running/${id}`).error === undefined ? this.lastJobKey(queue, id) : undefined;
+    });
+    for (const [at, key] of keys.entries()) {
+      if (key === undefined || keys.lastIndexOf(key) > at) continue;
+      if (this.get(`${queue}schedule/${parseQueueKey(key)?.id}`) === undefined) continue;
+      const { occurrenceMs } = this.job(`${queue}running/${ids[at]}`);
+      this.put(key, jsonBytes({ job: ids[at], occurrenceMs, isDone: false }));
+    }
+  }
+
+  /** Returns the key that records the last job of the schedule to which a running job belongs. */
+  lastJobKey(queue: string, id: string): string | undefined {
+    const { schedule } = this.job(`${queue}running/${id}`);
+    if (schedule === undefined || this.#state.rules !== '0.4') return undefined;
+    return `${queue}lastJob/${bytesToText(Buffer.from(schedule))}`;
+  }
+
+  recordCompletion(key: string | undefined, id: string): void {
+    if (key === undefined) return;
+    const lastJob = parseLastJob(this.text(key));
+    if (lastJob.job === id) this.put(key, jsonBytes({ ...lastJob, isDone: true }));
   }
 
   put(key: string, value: Bytes, lease = NO_LEASE, deadlineMs?: number): void {
@@ -137,11 +179,11 @@ export class QueueDraft {
   offersSuspect(queue: string): boolean {
     const alone = this.ids(`${queue}alone/`).length;
     const hasRoom = alone === 0 || 2 * (alone + 1) <= this.ids(`${queue}worker/`).length;
-    return hasRoom && this.ids(`${queue}suspect/`).length > 0;
+    return hasRoom && !this.isPaused(queue) && this.ids(`${queue}suspect/`).length > 0;
   }
 
   offersJob(queue: string): boolean {
-    return this.offersSuspect(queue) || this.ids(`${queue}waiting/`).length > 0;
+    return this.offersSuspect(queue) || (!this.isPaused(queue) && this.ids(`${queue}waiting/`).length > 0);
   }
 
   fail(queue: string, id: string, how: 'failed' | 'dead' | 'abandoned', failure: JobFailure): void {
@@ -217,7 +259,7 @@ export function withoutExpiredRecords(state: ModelState, ended: readonly KvRecor
   const draft = new QueueDraft(state);
   const keys = ended.map(({ key }) => bytesToText(key));
   const handled = new Set<string>();
-  const finished: [queue: string, id: string][] = [];
+  const finished: [queue: string, id: string, lastJobKey: string | undefined][] = [];
   for (const { queue, dir, id } of keys.flatMap((key) => parseQueueKey(key) ?? [])) {
     draft.wake(queue, dir === 'woken' ? MAX_JOBS_PER_TAKE : 0);
     const key = `${queue}${dir}/${id}`;
@@ -228,12 +270,16 @@ export function withoutExpiredRecords(state: ModelState, ended: readonly KvRecor
       else draft.delete(key);
     }
     if (dir !== 'running' && dir !== 'delayed') continue;
-    if (!draft.hasJob(queue, id)) finished.push([queue, id]);
+    const lastJobKey = dir === 'running' ? draft.lastJobKey(queue, id) : undefined;
+    if (!draft.hasJob(queue, id)) finished.push([queue, id, lastJobKey]);
     else if (dir === 'running') draft.fail(queue, id, 'abandoned', { error: ABANDONED_ERROR });
     else draft.endDelay(queue, id);
   }
   for (const key of keys.toSorted()) if (!handled.has(key)) draft.delete(key);
-  for (const [queue, id] of finished) draft.deleteJob(queue, id);
+  for (const [queue, id, lastJobKey] of finished) {
+    draft.recordCompletion(lastJobKey, id);
+    draft.deleteJob(queue, id);
+  }
   return draft.finish();
 }
 

@@ -44,7 +44,7 @@ export const QUEUE_MODELS: OperationModels<QueueName> = {
         .filter((other) => other >= storedJobId(revision, 0) && other < storedJobId(revision + 1, 0)).length;
       const id = storedJobId(revision, ordinal);
       draft.put(`${queue}item/${id}`, value);
-      const job = parseJobState(utf8Text(settings));
+      const job = draft.parseJob(utf8Text(settings));
       const knowsTimeOfDay = before.rules === '0.4' && before.clocks.latestTimeOfDayMs !== null;
       const runAtMs = knowsTimeOfDay ? parseRunAtMs(utf8Text(settings)) : undefined;
       if (runAtMs === undefined) draft.schedule(queue, id, job, delayMs);
@@ -105,6 +105,22 @@ export const QUEUE_MODELS: OperationModels<QueueName> = {
     },
     workload: [],
   },
+
+  queuePause: {
+    step(before, { type, key, isPaused }) {
+      const draft = new QueueDraft(before);
+      const queue = bytesToText(key);
+      const wasPaused = before.records.has(`${queue}paused/`);
+      if (isPaused) draft.create(`${queue}paused/`, textToBytes(''));
+      if (wasPaused && !isPaused) {
+        draft.delete(`${queue}paused/`);
+        draft.wake(queue, Math.min(draft.ids(`${queue}waiting/`).length, MAX_JOBS_PER_TAKE));
+      }
+      const state = draft.finish();
+      return { state, response: { type, revision: state.revision, wasPaused } };
+    },
+    workload: [],
+  },
 };
 
 function claimsOf(
@@ -136,7 +152,7 @@ function endAndClaim(
   const maxJobs = Math.min(request.maxJobs, maxClaimsPerWorker(request.key) - earlier.size + endOf.size);
   const dir = chooseDirectory(draft, queue, request, maxJobs);
   const limit = dir === 'suspect' ? Number(request.mayRunAlone) : Math.min(maxJobs, MAX_JOBS_PER_TAKE);
-  const offered = draft.ids(`${queue}${dir}/`).slice(0, limit);
+  const offered = draft.isPaused(queue) ? [] : draft.ids(`${queue}${dir}/`).slice(0, limit);
   const share =
     dir === 'suspect'
       ? 1
@@ -149,6 +165,7 @@ function endAndClaim(
   if (dir === 'suspect' && !hasOneSlot(request)) draft.create(alone, textToBytes(''), lease);
   else draft.delete(alone);
   const ids = claims().filter((id) => !earlier.has(id));
+  draft.recordStarts(queue, ids);
   const worker = {
     ...parseWorkerState(utf8Text(request.worker)),
     clusterMs,
@@ -156,7 +173,9 @@ function endAndClaim(
   };
   draft.put(`${queue}worker/${workerIdOf(lease)}`, jsonBytes(worker), lease);
   for (const [id, { outcome, delayMs, failure }] of endOf) {
-    if (outcome === 'done' || !draft.hasJob(queue, id)) draft.deleteJob(queue, id);
+    const isDone = outcome === 'done' || !draft.hasJob(queue, id);
+    if (isDone) draft.recordCompletion(draft.lastJobKey(queue, id), id);
+    if (isDone) draft.deleteJob(queue, id);
     else if (outcome === 'givenBack') draft.schedule(queue, id, draft.job(`${queue}running/${id}`), delayMs);
     else draft.fail(queue, id, outcome, parseJobState(utf8Text(failure)));
     draft.delete(`${queue}running/${id}`);
@@ -223,7 +242,7 @@ function chooseDirectory(
   request: Take,
   room: number,
 ): 'waiting' | 'suspect' {
-  if (room === 0 || draft.ids(`${queue}suspect/`).length === 0) return 'waiting';
+  if (room === 0 || draft.isPaused(queue) || draft.ids(`${queue}suspect/`).length === 0) return 'waiting';
   if (request.prefersRegular && draft.ids(`${queue}waiting/`).length > 0) return 'waiting';
   const isAlone = draft.ids(`${queue}alone/`).includes(workerIdOf(request.lease));
   return isAlone || hasOneSlot(request) || draft.offersSuspect(queue) ? 'suspect' : 'waiting';
@@ -241,7 +260,7 @@ function claimJobs(
     const waiting = `${queue}${dir}/${id}`;
     const running = `${queue}running/${id}`;
     const item = draft.get(`${queue}item/${id}`);
-    const job = draft.job(waiting);
+    const job = draft.startedJob(waiting);
     if (item !== undefined && parseStoredJobId(id) !== null && draft.get(running) === undefined) {
       bytes += item.value.length + jsonBytes(job).length;
       if (jobs.length > 0 && bytes > MAX_BYTES_PER_TAKE) break;

@@ -148,6 +148,7 @@ const plainResponse: Arbitrary<OperationResponse> = fc.oneof(
     isBlocked: fc.boolean(),
   }),
   fc.record({ type: fc.constant('queueRetry' as const), revision: count, wasDead: fc.boolean() }),
+  fc.record({ type: fc.constant('queuePause' as const), revision: count, wasPaused: fc.boolean() }),
   fc.record({ type: fc.constant('importAbort' as const), revision: count, wasRunning: fc.boolean() }),
   fc.record({ type: fc.constant('eventLogWrite' as const), revision: count, isStored: fc.boolean() }),
   fc.record({ type: fc.constant('fenceRemove' as const), revision: count, removed: fc.boolean() }),

@@ -74,6 +74,7 @@ const QUERIES: Readonly<Record<AnyQuery['type'], readonly AnyQuery[]>> = {
   keyHistory: KEYS.map((key) => ({ type: 'keyHistory', key, maxRevision: 0, limit: 0 })),
   leaseInspect: LEASES.flatMap((id) => [null, ...KEYS].map((after) => ({ type: 'leaseInspect', id, after }))),
   leaseList: [{ type: 'leaseList', after: null, limit: 0 }],
+  clusterTime: [{ type: 'clusterTime' }],
   leaseLimit: [{ type: 'leaseLimit' }],
   fenceVerify: KEYS.map((waitQueue) => ({ type: 'fenceVerify', waitQueue, token: 1 })),
   fenceList: [{ type: 'fenceList', after: null }],

@@ -18,6 +18,10 @@ export function take(lease: bigint, number: number, fields: Partial<Take> = {}):
   return { type: 'queueTake', key: bytes(QUEUE), lease, number, ...plain, ...fields };
 }
 
+export function pause(isPaused: boolean, queue = QUEUE): OperationOf<'queuePause'> {
+  return { type: 'queuePause', key: bytes(queue), isPaused };
+}
+
 export function end(job: string, outcome: JobCompletion['outcome']): JobCompletion {
   return { job: bytes(job), outcome, delayMs: 0, failure: bytes('{"error":"no"}') };
 }

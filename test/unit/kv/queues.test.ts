@@ -11,7 +11,7 @@ import {
 } from '../../../src/ops/queues.ts';
 import { decodeOperation, encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { applyRules } from '../../support/access-rules.ts';
-import { end, push, QUEUE, take } from './queue-requests.ts';
+import { end, pause, push, QUEUE, take } from './queue-requests.ts';
 import { between, bytes, put, request, Store, text } from './store.ts';
 
 const FIRST = storedJobId(2, 0);
@@ -22,6 +22,10 @@ function withLeases(...ids: readonly bigint[]): Store {
   const store = new Store();
   for (const id of ids) store.run({ type: 'leaseGrant', id, ttlMs: 1_000 });
   return store;
+}
+
+function emptyQueue(at: number): string {
+  return `~queue/${String(at).padEnd(4_000, 'x')}#`;
 }
 
 function count(store: Store, dir: string): number {
@@ -292,6 +296,59 @@ test('the retries of one queue do not stop another queue from draining a full st
     store.run(take(1n, number, { key, ends: [end(storedJobId(number, 0), 'failed')] }));
   }
   expect(machine.restrictQueueTake(take(2n, 1), principal)).toMatchObject({ maxJobs: 1 });
+});
+
+// Guarantees: QUEUE-16
+test('a paused queue gives out no job and wakes nobody, and resuming wakes a worker for each job', () => {
+  const store = withLeases(1n, 2n, 3n, 4n);
+  store.run(push(), take(1n, 1), take(2n, 1), take(3n, 1), take(4n, 1), pause(true));
+  store.run(push(), push({ settings: bytes('{"runsAlone":true}') }));
+  const finishing = take(1n, 2, { ends: [end(FIRST, 'done')] });
+  expect(store.response(finishing)).toMatchObject({
+    items: [],
+    rejected: [],
+    isIdle: true,
+    isBlocked: false,
+  });
+  store.run(push());
+  expect([count(store, 'item'), count(store, 'idle')]).toEqual([3, 4]);
+  expect(store.response(pause(false))).toMatchObject({ wasPaused: true });
+  expect(count(store, 'woken')).toBe(2);
+});
+
+test('entries of level 0.3 ignore a paused/ key, and record neither start times nor last jobs', () => {
+  const { machine } = withLeases(1n);
+  const settings = bytes('{"schedule":"s","startedAtMs":5}');
+  const operations = [
+    put(`${QUEUE}paused/`, ''),
+    put(`${QUEUE}schedule/s`, ''),
+    push({ settings }),
+    take(1n, 1),
+  ];
+  const batch = { rules: '0.3', clusterTimeMs: 7, requests: operations.map(request) } as const;
+  const response = machine.applyBatch({ index: machine.appliedIndex + 1, term: 0 }, batch).at(-1);
+  const states = response?.type === 'queueTake' ? response.states.map(text) : [];
+  expect(states).toEqual(['{"schedule":"s","attempts":0,"dueAtMs":7}']);
+  expect(count(new Store(machine), 'lastJob')).toBe(0);
+});
+
+// Guarantees: QUEUE-16
+test('a full store accepts a bounded number of pauses, and always that of a queue with jobs', () => {
+  const store = new Store();
+  const { machine } = store;
+  const { principal } = request(push());
+  store.run(push());
+  machine.setSpace('full');
+  let paused = 0;
+  for (; paused < 2_000 && machine.hasRoomForPause(pause(true, emptyQueue(paused)), principal); paused += 1) {
+    store.run(pause(true, emptyQueue(paused)));
+  }
+  expect(paused).toBeGreaterThan(100);
+  expect(paused).toBeLessThan(2_000);
+  expect(machine.hasRoomForPause(pause(true), principal)).toBe(true);
+  expect(machine.hasRoomForPause(pause(false, emptyQueue(0)), principal)).toBe(true);
+  store.run(pause(false, emptyQueue(0)));
+  expect(machine.hasRoomForPause(pause(true, emptyQueue(paused)), principal)).toBe(true);
 });
 
 test('a cascade of wake-ups adds a bounded amount of data', () => {

@@ -42,6 +42,7 @@ const SAMPLES: { readonly [N in QueryName]: readonly [MetadataQuery<N>, Metadata
     { type: 'keyHistory', revisions: [2], more: true, compactRevision: 1 },
   ],
   leaseLimit: [{ type: 'leaseLimit' }, { type: 'leaseLimit', maxLeases: 2, leaseCount: 1 }],
+  clusterTime: [{ type: 'clusterTime' }, { type: 'clusterTime', clusterTimeMs: 7 }],
 };
 
 test('the encoding of metadata queries and their results is unchanged', () => {
@@ -58,6 +59,7 @@ test('the encoding of metadata queries and their results is unchanged', () => {
       "sessionList 919309c002 91930a9196d30000000000000001a46e6f646502030405c2",
       "keyHistory 91940ac4016b0102 91940b9102c301",
       "leaseLimit 91910b 91930c0201",
+      "clusterTime 91910c 91920d07",
     ]
   `);
 });

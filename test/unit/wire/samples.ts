@@ -136,6 +136,7 @@ export const OPERATIONS: OneOfEach<Operation> = {
     prefersRegular: false,
   },
   queueRetry: { type: 'queueRetry', key: text.encode('~queue/a#'), job: text.encode('j') },
+  queuePause: { type: 'queuePause', key: text.encode('~queue/a#'), isPaused: true },
   loginRenew: { type: 'loginRenew', userId: 5n, expiresAtMs: 9, ttlMs: 256, ids: [7n] },
   resolve: { type: 'resolve', session: 2n ** 40n, sequence: 2 ** 33 },
 };

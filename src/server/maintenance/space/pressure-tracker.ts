@@ -176,6 +176,9 @@ export class PressureTracker {
     if (operation.type === 'leaseGrant' && this.#machine.leaseCount >= this.#maxLeases) {
       return `${this.#rejection}, and the reserve for new leases is exhausted`;
     }
+    if (operation.type === 'queuePause' && !this.#machine.hasRoomForPause(operation, request.principal)) {
+      return `${this.#rejection}, and the reserve for pausing queues without jobs is exhausted`;
+    }
     if (operation.type !== 'queueTake') {
       return mayGrowStore(operation, this.#keyExists) ? this.#rejection : request;
     }
@@ -259,7 +262,7 @@ export class PressureTracker {
  * Whether the operation may increase the amount of stored data: it writes a key, in any branch. A write that
  * keeps the size of a record, such as an increment, counts only if its key is missing. Operations on leases,
  * sessions and fenced prefixes do not count, because these are small and have their own limits. So do takes
- * (`restrictQueueTake`).
+ * and pauses (`restrictQueueTake`, `hasRoomForPause`).
  */
 export function mayGrowStore(operation: Operation | TxnStep, exists: (key: Bytes) => boolean): boolean {
   if (operation.type === 'importBatch') return operation.records.length > 0;

@@ -87,6 +87,7 @@ const QUERIES: {
   keyHistory: (key) => [{ type: 'keyHistory', key, maxRevision: 0, limit: 0 }],
   leaseInspect: () => [{ type: 'leaseInspect', id: ID, after: null }],
   leaseList: () => [{ type: 'leaseList', after: null, limit: 0 }],
+  clusterTime: () => [{ type: 'clusterTime' }],
   leaseLimit: () => [{ type: 'leaseLimit' }],
   fenceVerify: () => [{ type: 'fenceVerify', waitQueue: RANGE.start, token: 2 }],
   fenceList: () => [{ type: 'fenceList', after: null }],
