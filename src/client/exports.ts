@@ -22,6 +22,8 @@ export type {
   Pushable,
   PushOptions,
   RetryOptions,
+  Schedulable,
+  ScheduledJobOptions,
 } from './arguments/job-options.ts';
 export type { Key } from './arguments/keys.ts';
 export type { HasKeyspaceView } from './arguments/keyspace-view.ts';
@@ -66,7 +68,9 @@ export type {
 export type { LockHandle, LockOptions } from './coordination/lock-handle.ts';
 export type { LockContender, LockStatus } from './coordination/lock-status.ts';
 export type { ListJobsOptions, PurgeOptions, Queue } from './coordination/queue.ts';
-export type { Job, JobInfo, JobSchedule, JobScheduleRun } from './coordination/queue-job.ts';
+export type { JobBatchOptions } from './coordination/queue-changes.ts';
+export type { Job, JobHolder, JobInfo, JobSchedule, JobScheduleRun } from './coordination/queue-job.ts';
+export type { LastRun } from './coordination/queue-last-runs.ts';
 export type { ScheduleInfo, ScheduleOptions } from './coordination/queue-schedule.ts';
 export type { QueueCounts } from './coordination/queue-store.ts';
 export type { JobHandler, WorkOptions } from './coordination/queue-worker.ts';

@@ -87,6 +87,14 @@ export const SDK_QUEUES: readonly Call[] = [
     await timed(() => db.queue(key).schedule('yearly', { cron: '0 0 1 1 *' }, value));
     assert.ok(await db.queue(key).unschedule('yearly'));
   }),
+  fixed('queue: run a schedule', ['commit'], async ({ db, key, value, timed }) => {
+    await db.queue(key).schedule('yearly', { cron: '0 0 1 1 *' }, value);
+    const { id } = await timed(() => db.queue(key).runSchedule('yearly'));
+    assert.equal((await db.queue(key).get(id))?.schedule?.name, 'yearly');
+  }),
+  fixed('queue: pause', ['commit'], async ({ db, key, timed }) => {
+    assert.ok(await timed(() => db.queue(key).pause()));
+  }),
   sized('listQueues', ['get'], async ({ db, key, items, timed }) => {
     await Promise.all(items.map((item) => db.queue(item.key).push(item.value)));
     assert.equal((await timed(() => db.listQueues({ prefix: key }))).items.length, items.length);

@@ -53,7 +53,8 @@ export const PUT_OPTIONS = [
 ] as const;
 export const DELETE_OPTIONS = ['ifPresent', 'ifRevision', 'ifVersion', 'returnPrevious', 'fence'] as const;
 const RETRY_OPTIONS = ['maxAttempts', 'backoffMs', 'maxBackoffMs'] as const;
-export const JOB_OPTIONS = [...RETRY_OPTIONS, 'type', 'delayMs', 'runAt', 'dedupId', 'dedupMs'] as const;
+export const SCHEDULE_OPTIONS = [...RETRY_OPTIONS, 'type'] as const;
+export const JOB_OPTIONS = [...SCHEDULE_OPTIONS, 'delayMs', 'runAt', 'dedupId', 'dedupMs'] as const;
 
 const OPTION_NAMES = {
   call: new Set<string>(CALL_OPTIONS),
@@ -75,10 +76,11 @@ const OPTION_NAMES = {
   campaign: new Set<string>([...CALL_OPTIONS, 'ttlMs']),
   queue: new Set<string>(RETRY_OPTIONS),
   push: new Set<string>([...CALL_OPTIONS, ...JOB_OPTIONS, 'fence']),
-  schedule: new Set<string>([...CALL_OPTIONS, ...RETRY_OPTIONS, 'type']),
+  schedule: new Set<string>([...CALL_OPTIONS, ...SCHEDULE_OPTIONS]),
   fail: new Set<string>([...CALL_OPTIONS, 'retry']),
   giveBack: new Set<string>([...CALL_OPTIONS, 'delayMs']),
-  purge: new Set<string>([...CALL_OPTIONS, 'status']),
+  jobBatches: new Set<string>([...CALL_OPTIONS, 'onProgress']),
+  purge: new Set<string>([...CALL_OPTIONS, 'onProgress', 'status']),
   listJobs: new Set<string>([...CALL_OPTIONS, 'status', 'after']),
   work: new Set<string>(['concurrency', 'signal', 'jobTimeoutMs', 'onError', 'ttlMs', 'label']),
   watch: new Set<string>([...CALL_OPTIONS, 'from', 'filter', 'previous', 'progress']),

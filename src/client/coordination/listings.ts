@@ -97,6 +97,8 @@ export interface LockSummary {
 export interface QueueSummary extends QueueCounts {
   /** The name of the queue, relative to the namespace. */
   readonly name: string;
+  /** Whether the queue is paused. */
+  readonly isPaused: boolean;
 }
 
 type Names = Pick<KeyspaceView<never, unknown>, 'fullName' | 'prefixText'>;
@@ -172,7 +174,12 @@ export async function listQueues(
 ): Promise<ListPage<QueueSummary>> {
   return await listPage(context, names, 'queue', options, async ({ name, entries }, limits) => {
     const queue = new QueueStore(context, names.fullName('queue', name), IDENTITY_CODEC);
-    return { name, ...(entries === null ? await queue.counts(limits()) : queue.countsAmong(entries)) };
+    const pauseKey = queue.key('paused');
+    const [counts, isPaused] =
+      entries === null
+        ? await Promise.all([queue.counts(limits()), queue.isPaused(limits())])
+        : [queue.countsAmong(entries), entries.some(({ key }) => key === pauseKey)];
+    return { name, ...counts, isPaused };
   });
 }
 

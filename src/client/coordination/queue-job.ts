@@ -1,6 +1,7 @@
 /** The jobs of a queue as applications see them. */
 import { QuorateError } from '../../wire/errors.ts';
 import type { JobState, JobStatus } from '../../wire/keys/queue-keys.ts';
+import { withBigintJson } from '../arguments/bigint-json.ts';
 import { reportCallers } from '../arguments/caller-stack.ts';
 import { checkArguments, checkBoolean } from '../arguments/checked-options.ts';
 import type { Entry } from '../arguments/entry.ts';
@@ -21,7 +22,10 @@ const DISPOSED = 'the job was disposed without calling done(); to record a reaso
 export interface JobSchedule {
   /** The name that was given to `queue.schedule`. */
   readonly name: string;
-  /** The time that matched the pattern. It is the same in all attempts, however late they start. */
+  /**
+   * The time that matched the pattern, or at which `runSchedule` was called. It is the same in all attempts,
+   * however late they start.
+   */
   readonly dueAt: Date;
 }
 
@@ -32,6 +36,30 @@ export interface JobScheduleRun extends JobSchedule {
    * for example because all workers were busy or down. A retry sees the same number.
    */
   readonly skipped: number;
+}
+
+/** The worker that holds a running job. */
+export interface JobHolder {
+  /** The worker's `label` option, by default its host name and process ID; may be empty. */
+  readonly label: string;
+  /** The fencing token of the attempt. */
+  readonly token: number;
+  /** The ID of the worker's lease. Revoking it fails the attempts of all jobs that the worker holds. */
+  readonly lease: bigint;
+}
+
+/** The keys of a job, as they were read. */
+export interface FoundJob<Out> {
+  readonly entry: Entry<Out>;
+  readonly status: JobStatus;
+  readonly stateEntry: Entry<unknown>;
+}
+
+interface DescribedJob<Out> extends FoundJob<Out> {
+  readonly state: JobState;
+  /** The label of the worker that holds the job, and the current cluster time. */
+  readonly label?: string | undefined;
+  readonly clusterTimeMs?: number | undefined;
 }
 
 abstract class JobData<Out> {
@@ -87,6 +115,13 @@ export class JobInfo<Out = Uint8Array> extends JobData<Out> {
   readonly attempts: number;
   /** The time until a delayed job may start, in milliseconds. */
   readonly startsInMs: number | undefined;
+  /** The worker that holds a running job. */
+  readonly holder: JobHolder | undefined;
+  /**
+   * The time since a running job was claimed, in milliseconds. The cluster measures it, and leaves out its own
+   * outages. It is `undefined` for an attempt that began at feature level 0.3.
+   */
+  readonly runningMs: number | undefined;
   /** The error message of the last failure, truncated to 500 bytes. */
   readonly error: string | undefined;
   /** The messages of the causes of the last failure, truncated to 500 bytes. */
@@ -101,11 +136,15 @@ export class JobInfo<Out = Uint8Array> extends JobData<Out> {
   }
 
   /** @internal */
-  constructor(entry: Entry<Out>, state: JobState, status: JobStatus, { remainingMs }: Entry<unknown>) {
+  constructor({ entry, state, status, stateEntry, label = '', clusterTimeMs }: DescribedJob<Out>) {
     super(entry, state);
     this.status = status;
     this.attempts = state.attempts;
-    this.startsInMs = remainingMs;
+    this.startsInMs = stateEntry.remainingMs;
+    const { createRevision: token, lease } = stateEntry;
+    this.holder = status === 'running' ? withBigintJson({ label, token, lease }) : undefined;
+    const isTimed = status === 'running' && clusterTimeMs !== undefined && state.startedAtMs !== undefined;
+    this.runningMs = isTimed ? Math.max(0, clusterTimeMs - state.startedAtMs) : undefined;
     this.error = state.error;
     this.cause = state.cause;
     this.stack = state.stack;

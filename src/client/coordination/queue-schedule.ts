@@ -5,12 +5,13 @@ import { describeValue } from '../arguments/checked-options.ts';
 import type { CheckedCronSpec } from '../arguments/cron.ts';
 import type { Entry } from '../arguments/entry.ts';
 import { jobIdFromKey } from '../arguments/job-ids.ts';
-import type { JobOptions, RetryOptions } from '../arguments/job-options.ts';
+import type { ScheduledJobOptions } from '../arguments/job-options.ts';
 import type { CallOptions } from '../arguments/options.ts';
+import type { LastRun } from './queue-last-runs.ts';
 import { NO_SKIPS, parseSkips, type Skips } from './queue-skips.ts';
 
 /** Options of `queue.schedule`. The type and the retry policy apply to each of its jobs. */
-export interface ScheduleOptions extends RetryOptions, Pick<JobOptions, 'type'>, CallOptions {}
+export interface ScheduleOptions extends ScheduledJobOptions, CallOptions {}
 
 /** An item in the result of `queue.schedules`. */
 export interface ScheduleInfo {
@@ -38,11 +39,13 @@ export interface ScheduleInfo {
    * than `dueAt` if an outage has postponed the job, until a worker corrects that.
    */
   readonly nextRunAt: Date | undefined;
+  /** The run that started last; `undefined` if none has started at feature level 0.4 or later. */
+  readonly lastRun: LastRun | undefined;
 }
 
 /** What a call of `queue.schedule` specifies, besides the payload. */
 export interface ScheduleDefinition extends CheckedCronSpec {
-  readonly jobOptions: RetryOptions & Pick<JobOptions, 'type'>;
+  readonly jobOptions: ScheduledJobOptions;
 }
 
 /**
@@ -100,14 +103,18 @@ export function parseScheduleRecord(json: string): ScheduleRecord {
   }
 }
 
-export function toScheduleInfo({ name, record, pending }: StoredSchedule, wallMs: number): ScheduleInfo {
+export function toScheduleInfo(
+  { name, record, pending }: StoredSchedule,
+  lastRun: LastRun | undefined,
+  wallMs: number,
+): ScheduleInfo {
   const { cron, timezone, occurrenceMs } = record;
   const info = { name, cron, timezone };
   if (pending === undefined) {
-    return { ...info, status: 'missing', jobId: undefined, dueAt: undefined, nextRunAt: undefined };
+    return { ...info, status: 'missing', jobId: undefined, dueAt: undefined, nextRunAt: undefined, lastRun };
   }
   const { status, state, lateMs } = pending;
   const nextRunMs = Math.abs(lateMs) > DRIFT_TOLERANCE_MS ? wallMs + (state.remainingMs ?? 0) : occurrenceMs;
   const jobId = jobIdFromKey(state.key);
-  return { ...info, status, jobId, dueAt: new Date(occurrenceMs), nextRunAt: new Date(nextRunMs) };
+  return { ...info, status, jobId, dueAt: new Date(occurrenceMs), nextRunAt: new Date(nextRunMs), lastRun };
 }

@@ -1,27 +1,32 @@
 /**
- * The schedules of a queue. Nodes know nothing about them: the SDK maintains one rule with transactions.
+ * The schedules of a queue. Nodes do not run them: the SDK maintains one rule with transactions.
  *
  *   A schedule has exactly one job that no worker has claimed, which is its pending job.
  *
  * A call of `schedule` establishes the rule. A worker restores it when it has claimed the pending job, before
  * the handler starts. Running workers also check it periodically, because a worker can die in between, and an
- * operator can remove the job.
+ * operator can remove the job. The jobs of `run` are additional, and the rule ignores them.
  *
  * No occurrence gets two jobs while clocks differ by less than `MAX_CLOCK_SKEW_MS`. Every push is conditional
  * on the schedule's record, and is for a later occurrence than the last run.
  */
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { parseJobState, storedJobId } from '../../wire/keys/queue-keys.ts';
+import type { TxnOperation } from '../../wire/messages/client-protocol.ts';
 import { cronFields, nextOccurrenceMs } from '../arguments/cron.ts';
 import type { Entry } from '../arguments/entry.ts';
-import { PUSH_TARGET } from '../arguments/job-options.ts';
+import { PUSH_TARGET, type Pushable, type ScheduleChange } from '../arguments/job-options.ts';
 import { compareKeys } from '../arguments/keys.ts';
 import { VIEW_PROPERTY } from '../arguments/keyspace-view.ts';
 import { whyScheduleMisleads } from '../arguments/misleading-cron.ts';
 import type { CallOptions } from '../arguments/options.ts';
+import type { Value } from '../arguments/values.ts';
+import { type AnyTxn, toTxn } from '../keyspace/txn-encode.ts';
 import type { TxnStep } from '../keyspace/txn-types.ts';
+import { type PushResult, unwrapWriteResponse } from '../requests/responses.ts';
 import { untraced } from '../requests/untraced.ts';
 import type { CoordinationContext } from './lock-handle.ts';
+import { readLastRuns } from './queue-last-runs.ts';
 import {
   DRIFT_TOLERANCE_MS,
   type PendingJob,
@@ -39,7 +44,9 @@ import type { QueueStore } from './queue-store.ts';
 type Limits = () => CallOptions;
 
 /** The writes that change a schedule, given the time of its last run. */
-type Change = (lastRunMs: number) => readonly TxnStep[];
+type Steps = (lastRunMs: number) => readonly TxnStep[];
+/** Chooses the writes for the current state of a schedule; null if it needs none. */
+type Plan = (stored: StoredSchedule | undefined, limits: Limits) => Promise<Steps | null>;
 
 interface NextJob {
   readonly name: string;
@@ -69,16 +76,12 @@ export class QueueSchedules {
     this.#keys = queue.context.store;
   }
 
-  async upsert(
-    name: string,
-    definition: ScheduleDefinition,
-    value: Uint8Array,
-    limits: Limits,
-  ): Promise<void> {
+  /** Returns the change that creates or updates a schedule. Throws if the pattern is invalid. */
+  toUpsert(name: string, definition: ScheduleDefinition, value: Uint8Array): ScheduleChange {
     // An invalid pattern is reported even during an outage.
     nextOccurrenceMs(definition, this.#wallMs());
     const doubt = whyScheduleMisleads(definition);
-    await this.#update(name, limits, async (stored) => {
+    const plan: Plan = async (stored, limits) => {
       // An application declares its schedules at every start, and must still start if one of them is stored.
       if (doubt !== null && (stored === undefined || !hasSameTimes(stored.record, definition))) {
         throw invalidArgumentError(doubt);
@@ -92,28 +95,63 @@ export class QueueSchedules {
         { put: this.#queue.key('template', name), value },
         ...this.#pushSteps({ name, stored, definition, value, runs: [] }, lastRunMs),
       ];
-    });
+    };
+    return this.#toChange(name, plan);
   }
 
-  /** Deletes a schedule with its pending job, and returns whether it existed. */
-  async remove(name: string, limits: Limits): Promise<boolean> {
-    const change: Change = (lastRunMs) => [
-      { delete: this.#queue.key('schedule', name) },
-      { delete: this.#queue.key('template', name) },
+  /** Returns the change that deletes a schedule with its pending job. It has no writes if there is no schedule. */
+  toRemoval(name: string): ScheduleChange {
+    const steps: Steps = (lastRunMs) => [
+      ...(['schedule', 'template', 'lastJob'] as const).map((dir) => ({
+        delete: this.#queue.key(dir, name),
+      })),
       // A host with a slow clock could create the schedule again, and must not repeat a recent run. A run far
       // in the future came from a wrong clock, and is forgotten.
       Math.abs(lastRunMs - this.#wallMs()) < MAX_CLOCK_SKEW_MS
         ? this.#lastRunStep(name, lastRunMs, 0)
         : { delete: this.#queue.key('lastRun', name) },
     ];
-    return await this.#update(name, limits, async (stored) => (stored === undefined ? null : change));
+    return {
+      ...this.#toChange(name, async (stored) => (stored === undefined ? null : steps)),
+      pushes: false,
+    };
+  }
+
+  /** Commits a change, and starts again after a conflict. Returns false if there was nothing to change. */
+  async commit({ prepare }: ScheduleChange, limits: Limits): Promise<boolean> {
+    for (;;) {
+      const txn = await prepare(limits);
+      if (txn.do.length === 0) return false;
+      const response = await this.#queue.context.calls.write(limits(), txn);
+      if (unwrapWriteResponse('txn', response).succeeded) return true;
+    }
+  }
+
+  /** Adds a job of a schedule that is due now. The schedule's record and its pending job stay as they are. */
+  async run(name: string, limits: Limits): Promise<PushResult> {
+    const recordKey = this.#queue.key('schedule', name);
+    for (;;) {
+      const entry = await this.#keys.get(recordKey, limits());
+      if (entry === undefined) throw new QuorateError('NOT_FOUND', `there is no schedule "${name}"`);
+      const { jobOptions } = parseScheduleRecord(entry.text());
+      const value = await this.#template(name, limits);
+      const push = { ...jobOptions, push: this.#toPushable(name, Math.floor(this.#wallMs())), value };
+      const when = [{ key: recordKey, modRevision: entry.modRevision }];
+      const outcome = await this.#keys.txn({ when, do: [push] }, limits());
+      if (outcome.succeeded) return outcome.results[0];
+    }
   }
 
   async *list(limits: CallOptions): AsyncGenerator<ScheduleInfo> {
     for (let after: string | undefined = ''; after !== undefined;) {
       const page = await this.#readPage(after, () => limits);
       const wallMs = this.#wallMs();
-      yield* page.map((stored) => toScheduleInfo(stored, wallMs));
+      const lastRuns = await readLastRuns(
+        this.#queue,
+        page.map(({ name }) => name),
+        limits,
+      );
+      yield* page.map((stored, at) => toScheduleInfo(stored, lastRuns[at], wallMs));
       after = page[PAGE_SCHEDULES - 1]?.name;
     }
   }
@@ -123,16 +161,17 @@ export class QueueSchedules {
    * postponed. Tells the `runs` that this worker has claimed how many occurrences were skipped.
    */
   async repair(name: string, runs: readonly ScheduledRun[] = []): Promise<void> {
+    const plan: Plan = async (stored) => {
+      if (stored === undefined) return null;
+      // If another client has added the next job, the record still has to show that a run took the count.
+      const takesSkips = reportSkips(stored.record.skips, runs) !== stored.record.skips;
+      if (!needsRepair(stored) && !takesSkips) return null;
+      const value = await this.#template(name, IN_BACKGROUND);
+      const next = { name, stored, definition: stored.record, value, runs };
+      return (lastRunMs) => this.#pushSteps(next, lastRunMs);
+    };
     try {
-      await this.#update(name, IN_BACKGROUND, async (stored) => {
-        if (stored === undefined) return null;
-        // If another client has added the next job, the record still has to show that a run took the count.
-        const takesSkips = reportSkips(stored.record.skips, runs) !== stored.record.skips;
-        if (!needsRepair(stored) && !takesSkips) return null;
-        const value = await this.#template(name, IN_BACKGROUND);
-        const next = { name, stored, definition: stored.record, value, runs };
-        return (lastRunMs) => this.#pushSteps(next, lastRunMs);
-      });
+      await this.commit(this.#toChange(name, plan), IN_BACKGROUND);
     } catch (cause) {
       if (!QuorateError.is(cause)) throw cause;
       const { code, message, outcome, details } = cause;
@@ -164,36 +203,31 @@ export class QueueSchedules {
     }
   }
 
-  /**
-   * Commits the change that `plan` returns for the current state of a schedule, and deletes the pending job
-   * in the same transaction. Starts again after a conflict. Returns false if `plan` returns null.
-   */
-  async #update(
-    name: string,
-    limits: Limits,
-    plan: (stored: StoredSchedule | undefined) => Promise<Change | null>,
-  ): Promise<boolean> {
+  #toChange(name: string, plan: Plan): ScheduleChange {
+    const prepare = async (limits: Limits): Promise<TxnOperation> =>
+      toTxn(await this.#prepare(name, plan, limits), this.#keys[VIEW_PROPERTY]);
+    return { queue: this.#queue.prefix, name, pushes: true, prepare };
+  }
+
+  /** Returns the writes that `plan` chooses for the current state of a schedule. They also delete the pending job. */
+  async #prepare(name: string, plan: Plan, limits: Limits): Promise<AnyTxn<unknown>> {
     const recordKey = this.#queue.key('schedule', name);
     const lastRunKey = this.#queue.key('lastRun', name);
-    for (;;) {
-      const entry = await this.#keys.get(recordKey, limits());
-      const [stored] = await this.#withPendingJobs(entry === undefined ? [] : [entry], limits);
-      const change = await plan(stored);
-      if (change === null) return false;
-      // This is read after the job's state, so that its TTL cannot date from before the job started.
-      const lastRun = await this.#keys.get(lastRunKey, limits());
-      const when = [
-        { key: recordKey, modRevision: stored?.revision ?? 0 },
-        { key: lastRunKey, modRevision: lastRun?.modRevision ?? 0 },
-      ];
-      const steps = [...change(lastRunMsOf(stored, lastRun))];
-      if (stored?.pending !== undefined) {
-        const { key, modRevision } = stored.pending.state;
-        when.push({ key, modRevision });
-        steps.push({ delete: key }, { delete: this.#queue.key('item', storedJobId(stored.revision, 0)) });
-      }
-      if ((await this.#keys.txn({ when, do: steps }, limits())).succeeded) return true;
+    const entry = await this.#keys.get(recordKey, limits());
+    const [stored] = await this.#withPendingJobs(entry === undefined ? [] : [entry], limits);
+    const when = [{ key: recordKey, modRevision: stored?.revision ?? 0 }];
+    const toSteps = await plan(stored, limits);
+    if (toSteps === null) return { when, do: [] };
+    // This is read after the job's state, so that its TTL cannot date from before the job started.
+    const lastRun = await this.#keys.get(lastRunKey, limits());
+    when.push({ key: lastRunKey, modRevision: lastRun?.modRevision ?? 0 });
+    const steps = [...toSteps(lastRunMsOf(stored, lastRun))];
+    if (stored?.pending !== undefined) {
+      const { key, modRevision } = stored.pending.state;
+      when.push({ key, modRevision });
+      steps.push({ delete: key }, { delete: this.#queue.key('item', storedJobId(stored.revision, 0)) });
     }
+    return { when, do: steps };
   }
 
   /** Returns the steps that write a schedule's record and push its next job. */
@@ -211,17 +245,21 @@ export class QueueSchedules {
     const delayMs = isDue ? 0 : Math.max(0, Math.min(occurrenceMs - wallMs, 2 * (occurrenceMs - lastRunMs)));
     const skips = reportSkips(stored === undefined ? NO_SKIPS : countSkips(stored.record, wallMs), runs);
     const record: ScheduleRecord = { cron, timezone, jobOptions, occurrenceMs, skips };
+    return [
+      { put: this.#queue.key('schedule', name), value: JSON.stringify(record) },
+      { ...jobOptions, push: this.#toPushable(name, occurrenceMs), value, delayMs },
+      this.#lastRunStep(name, lastRunMs, delayMs),
+    ];
+  }
+
+  #toPushable(name: string, occurrenceMs: number): Pushable<Value> {
     const target = {
       key: this.#queue.prefixBytes,
       view: this.#keys[VIEW_PROPERTY],
       settings: { schedule: name, occurrenceMs },
-      wallMs: () => wallMs,
+      wallMs: () => this.#wallMs(),
     };
-    return [
-      { put: this.#queue.key('schedule', name), value: JSON.stringify(record) },
-      { ...jobOptions, push: { [PUSH_TARGET]: target }, value, delayMs },
-      this.#lastRunStep(name, lastRunMs, delayMs),
-    ];
+    return { [PUSH_TARGET]: target };
   }
 
   /** `delayMs` is that of the next job. `lastRunMsOf` explains the TTL. */

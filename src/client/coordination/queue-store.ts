@@ -1,12 +1,13 @@
 /** Names and reads the records of a queue. ops/queue-records.ts describes them. */
-import { QuorateError } from '../../wire/errors.ts';
 import {
   type JobStatus,
   parseJobState,
   parseStoredJobId,
+  parseWorkerState,
   type QueueDirectory,
   STATE_DIRECTORIES,
   statusOfDirectory,
+  workerIdOf,
 } from '../../wire/keys/queue-keys.ts';
 import { waitQueuePrefix } from '../../wire/keys/wait-queue-keys.ts';
 import type { TimeoutAndSignal } from '../arguments/checked-options.ts';
@@ -15,11 +16,10 @@ import type { Entry } from '../arguments/entry.ts';
 import { keyText } from '../arguments/keys.ts';
 import { type KeyspaceView, ROOT_KEYSPACE_VIEW } from '../arguments/keyspace-view.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
-import type { TxnStep } from '../keyspace/txn-types.ts';
 import { MAX_BATCH_ITEMS, readInBatches } from '../requests/batched-reads.ts';
-import { checkNotAborted } from '../requests/responses.ts';
+import { checkNotAborted, unwrapReadResponse } from '../requests/responses.ts';
 import type { CoordinationContext } from './lock-handle.ts';
-import { JobInfo } from './queue-job.ts';
+import { type FoundJob, JobInfo } from './queue-job.ts';
 
 /** The number of jobs with each status: `waiting`, `delayed`, `running` and `dead`. */
 export type QueueCounts = Readonly<Record<JobStatus, number>>;
@@ -36,9 +36,6 @@ interface JobPages {
   readonly size: number;
   readonly keysOnly: boolean;
 }
-
-/** The jobs that `purge` deletes concurrently. */
-const PURGE_BATCH_JOBS = 256;
 
 export class QueueStore<Out> {
   readonly context: CoordinationContext;
@@ -84,8 +81,10 @@ export class QueueStore<Out> {
     ]);
     const at = states.findIndex((state) => state !== undefined);
     const status = STATE_DIRECTORIES.map(statusOfDirectory)[at];
-    const state = states[at];
-    return entry && status && state && new JobInfo(entry, parseJobState(state.text()), status, state);
+    const stateEntry = states[at];
+    return (
+      entry && status && stateEntry && (await this.#describe([{ entry, status, stateEntry }], limits))[0]
+    );
   }
 
   async *list(status: JobStatus, after: string, limits: TimeoutAndSignal): AsyncGenerator<JobInfo<Out>> {
@@ -96,14 +95,13 @@ export class QueueStore<Out> {
         limits,
       );
       // A job that has ended since its state was read has no payload.
-      return states.flatMap(({ entry: state }, at) => {
-        const payload = payloads[at];
-        return payload === undefined
-          ? []
-          : [new JobInfo(payload, parseJobState(state.text()), status, state)];
+      const jobs = states.flatMap(({ entry: stateEntry }, at) => {
+        const entry = payloads[at];
+        return entry === undefined ? [] : [{ entry, status, stateEntry }];
       });
+      return await this.#describe(jobs, limits);
     };
-    for await (const states of this.#pages(directoriesOf([status]), range, limits)) {
+    for await (const states of this.pages(directoriesOf([status]), range, limits)) {
       for await (const job of readInBatches(states, withPayloads)) {
         checkNotAborted(limits.signal);
         yield job;
@@ -111,77 +109,37 @@ export class QueueStore<Out> {
     }
   }
 
-  /**
-   * Deletes the job if it has one of these statuses, and returns whether it had. `release` says when its
-   * `dedupId` is released before `dedupMs` has passed.
-   */
-  async delete(
-    id: string,
-    statuses: readonly JobStatus[],
-    release: 'always' | 'unlessDead',
-    limits: TimeoutAndSignal,
-  ): Promise<boolean> {
-    const dirs = directoriesOf(statuses);
-    const link = this.key('dedupId', id);
-    const others = STATE_DIRECTORIES.filter((dir) => !dirs.includes(dir));
-    const when = others.map((dir) => ({ key: this.key(dir, id), version: 0 }));
-    const steps = ['item' as const, ...dirs].map((dir) => ({ delete: this.key(dir, id) }));
-    const { store } = this.context;
-    const withoutDedupId = [...when, { key: link, version: 0 }];
-    const first = await store.txn({ when: withoutDedupId, do: steps, otherwise: [{ get: link }] }, limits);
-    if (first.succeeded) return first.results.some(({ deleted }) => deleted > 0);
-    const [dedupId] = first.results;
-    if (dedupId === undefined) return false;
-    const key = this.key('dedup', keyText(dedupId.value));
-    const releaseIfNewerThan = (modRevision: number): readonly TxnStep[] => {
-      const isReleasable = [
-        { key, value: id },
-        { key, operator: '>', modRevision },
-      ] as const;
-      return [{ txn: { when: isReleasable, do: [{ delete: key }] } }];
-    };
-    // The job can change its status between the two requests, so the transaction itself selects the rule.
-    const releasing = {
-      when: release === 'always' ? [] : [{ key: this.key('dead', id), version: 0 }],
-      do: releaseIfNewerThan(0),
-      // The cluster rewrites the key when `dedupMs` has passed. Until then, it has the revision of the push.
-      otherwise: releaseIfNewerThan(dedupId.modRevision),
-    };
-    const all = [...steps, { delete: link }, { txn: releasing }];
-    const withDedupId = [...when, { key: link, version: dedupId.version }];
-    return (await store.txn({ when: withDedupId, do: all }, limits)).succeeded;
+  async isPaused(limits: TimeoutAndSignal): Promise<boolean> {
+    return (await this.#keys.get(this.key('paused'), limits)) !== undefined;
   }
 
-  /**
-   * Deletes the jobs of these statuses, and returns their number. Skips later pushes, so that it always
-   * terminates.
-   */
-  async purge(statuses: readonly JobStatus[], limits: TimeoutAndSignal): Promise<number> {
-    const prefix = this.key('item');
-    const range = { after: '', before: '0', size: PURGE_BATCH_JOBS, keysOnly: true };
-    const newest = this.#keys.scan({ prefix }, { ...limits, reverse: true, limit: 1, keysOnly: true });
-    for await (const { key } of newest) range.before = `${key.slice(prefix.length)}~`;
-    // Unlike its state, the payload of a job cannot move between two scans.
-    const dirs = statuses.length > 1 ? ['item' as const] : directoriesOf(statuses);
-    let count = 0;
-    try {
-      for await (const page of this.#pages(dirs, range, limits)) {
-        const deletions = page.map(async ({ id }) => {
-          if (await this.delete(id, statuses, 'always', limits)) count += 1;
-        });
-        await Promise.allSettled(deletions);
-        await Promise.all(deletions);
-      }
-    } catch (cause) {
-      if (count === 0 || !QuorateError.is(cause)) throw cause;
-      const message = `the purge stopped after ${count} jobs, and can be repeated: ${cause.message}`;
-      throw new QuorateError(cause.code, message, { outcome: 'unknown', details: cause.details, cause });
-    }
-    return count;
+  /** Returns the jobs whose states have been read, with the holders of those that are running. */
+  async #describe(jobs: readonly FoundJob<Out>[], limits: TimeoutAndSignal): Promise<JobInfo<Out>[]> {
+    const parsed = jobs.map((job) => ({ ...job, state: parseJobState(job.stateEntry.text()) }));
+    const running = parsed.filter(({ status }) => status === 'running');
+    if (running.length === 0) return parsed.map((job) => new JobInfo(job));
+    const leases = [...new Set(running.map(({ stateEntry }) => stateEntry.lease))];
+    const workerKeys = leases.map((lease) => this.key('worker', workerIdOf(lease)));
+    const hasStartTimes = running.some(({ state }) => state.startedAtMs !== undefined);
+    const [workers, clusterTimeMs] = await Promise.all([
+      this.#keys.getMany(workerKeys, limits),
+      hasStartTimes ? this.#readClusterTimeMs(limits) : undefined,
+    ]);
+    const labels = new Map(
+      leases.map((lease, at) => [lease, parseWorkerState(workers[at]?.text() ?? '').who]),
+    );
+    return parsed.map(
+      (job) => new JobInfo({ ...job, label: labels.get(job.stateEntry.lease), clusterTimeMs }),
+    );
+  }
+
+  async #readClusterTimeMs(limits: TimeoutAndSignal): Promise<number> {
+    const response = await this.context.calls.read(limits, () => ({ type: 'clusterTime' }));
+    return unwrapReadResponse('clusterTime', response).result.clusterTimeMs;
   }
 
   /** Yields one key for each job in these directories, in the order of the IDs. */
-  async *#pages(
+  async *pages(
     dirs: readonly QueueDirectory[],
     { after, before, size, keysOnly }: JobPages,
     limits: TimeoutAndSignal,
@@ -210,6 +168,6 @@ function toQueueCounts(counts: readonly number[]): QueueCounts {
   return { waiting: waiting + suspect, delayed, running, dead };
 }
 
-function directoriesOf(statuses: readonly JobStatus[]): readonly QueueDirectory[] {
+export function directoriesOf(statuses: readonly JobStatus[]): readonly QueueDirectory[] {
   return STATE_DIRECTORIES.filter((dir) => statuses.includes(statusOfDirectory(dir)));
 }

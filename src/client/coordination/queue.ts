@@ -1,4 +1,3 @@
-import { encoder } from '../../wire/bytes/text-coders.ts';
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { checkArgumentCount } from '../../wire/extra-arguments.ts';
 import { JOB_STATUSES, type JobStatus } from '../../wire/keys/queue-keys.ts';
@@ -19,6 +18,8 @@ import {
   type PushOptions,
   type PushTarget,
   type RetryOptions,
+  SCHEDULE_TARGET,
+  type ScheduleTarget,
   toPush,
 } from '../arguments/job-options.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
@@ -30,6 +31,7 @@ import { type PushResult, toPushResult, unwrapWriteResponse } from '../requests/
 import { untraced } from '../requests/untraced.ts';
 import type { CoordinationContext, LockOptions } from './lock-handle.ts';
 import { addErrorContext, namedCall } from './named-errors.ts';
+import { type BatchChange, changeJobs, deleteJob, type JobBatchOptions, retryJob } from './queue-changes.ts';
 import type { JobClaim } from './queue-claim.ts';
 import type { Job, JobInfo } from './queue-job.ts';
 import { checkScheduleName, type ScheduleInfo, type ScheduleOptions } from './queue-schedule.ts';
@@ -57,7 +59,7 @@ export interface ListJobsOptions extends CallOptions {
 const REMOVABLE_STATUSES = ['waiting', 'delayed', 'dead'] as const;
 
 /** Options of `queue.purge`. */
-export interface PurgeOptions extends CallOptions {
+export interface PurgeOptions extends JobBatchOptions {
   /**
    * Deletes only the jobs with this status.
    *
@@ -106,6 +108,25 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
     return this.#target;
   }
 
+  /** @internal */
+  get [SCHEDULE_TARGET](): ScheduleTarget<In> {
+    const { settings, view } = this.#target;
+    return {
+      view,
+      upsert: (name, spec, value, options) => {
+        const jobOptions = {
+          ...checkRetryOptions({ ...settings, ...checkRetryOptions(options) }),
+          type: checkJobType(options.type),
+        };
+        const definition = { ...checkCronSpec(spec), jobOptions };
+        // The payload is copied, because the caller may change it before the commit.
+        const payload = new Uint8Array(view.value(value));
+        return this.#schedules.toUpsert(checkScheduleName(name), definition, payload);
+      },
+      remove: (name) => this.#schedules.toRemoval(checkScheduleName(name)),
+    };
+  }
+
   /**
    * Adds a job, and resolves when it is committed. To add a job atomically with other writes, use `tx.push`
    * or a `push` step instead.
@@ -151,20 +172,24 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    */
   async schedule(name: string, spec: CronSpec, value: In, options: ScheduleOptions = {}): Promise<void> {
     checkArguments('schedule', arguments, 4);
-    this.#calls.checkOutsideTransact('queue.schedule');
-    const { settings, view } = this.#target;
-    const jobOptions = {
-      ...checkRetryOptions({ ...settings, ...checkRetryOptions(options) }),
-      type: checkJobType(options.type),
-    };
-    const definition = { ...checkCronSpec(spec), jobOptions };
-    // The payload is copied, because the caller may change it before the commit.
-    const payload = new Uint8Array(view.value(value));
+    this.#calls.checkOutsideTransact('queue.schedule', 'tx.schedule(queue, name, spec, value)');
+    const change = this[SCHEDULE_TARGET].upsert(name, spec, value, options);
+    await this.#named('schedule', this.#schedules.commit(change, this.#calls.deadline(untraced(options))));
+  }
+
+  /**
+   * Adds a job of a schedule that is due immediately, with the schedule's payload and options. Its handler
+   * finds the schedule in `job.schedule`. The next occurrence is not affected.
+   *
+   * @param name - The name of the schedule.
+   * @param options - The timeout and abort signal.
+   * @throws `NOT_FOUND` if the queue has no such schedule.
+   */
+  async runSchedule(name: string, options: CallOptions = {}): Promise<PushResult> {
+    checkArguments('call', arguments, 2);
+    this.#calls.checkOutsideTransact('queue.runSchedule');
     const limits = this.#calls.deadline(untraced(options));
-    await this.#named(
-      'schedule',
-      this.#schedules.upsert(checkScheduleName(name), definition, payload, limits),
-    );
+    return await this.#named('runSchedule', this.#schedules.run(checkScheduleName(name), limits));
   }
 
   /**
@@ -176,13 +201,16 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    */
   async unschedule(name: string, options: CallOptions = {}): Promise<boolean> {
     checkArguments('call', arguments, 2);
-    this.#calls.checkOutsideTransact('queue.unschedule');
+    this.#calls.checkOutsideTransact('queue.unschedule', 'tx.unschedule(queue, name)');
     const limits = this.#calls.deadline(untraced(options));
-    return await this.#named('unschedule', this.#schedules.remove(checkScheduleName(name), limits));
+    return await this.#named(
+      'unschedule',
+      this.#schedules.commit(this[SCHEDULE_TARGET].remove(name), limits),
+    );
   }
 
   /**
-   * Iterates over the schedules of the queue by name, with the time of each one's next run.
+   * Iterates over the schedules of the queue by name, with the next and the last run of each.
    *
    * @param options - `timeoutMs` applies to each page.
    */
@@ -329,10 +357,23 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
   async retry(id: string, options: CallOptions = {}): Promise<boolean> {
     checkArguments('call', arguments, 2);
     this.#calls.checkOutsideTransact('queue.retry');
-    const job = encoder.encode(toStoredJobId(id));
-    const sent = this.#calls.write(untraced(options), { type: 'queueRetry', key: this.#target.key, job });
-    const wasDead = sent.then((message) => unwrapWriteResponse('queueRetry', message).wasDead);
-    return await this.#named('retry', wasDead);
+    return await this.#named('retry', retryJob(this.#store, toStoredJobId(id), untraced(options)));
+  }
+
+  /**
+   * Requeues each dead-letter job once, as `retry` does. The call works in batches and is not atomic, so
+   * repeat it after an error.
+   *
+   * @param options - The progress callback. `timeoutMs` applies to each batch.
+   * @returns The number of requeued jobs.
+   */
+  async retryDeadLetters(options: JobBatchOptions = {}): Promise<number> {
+    checkArguments('jobBatches', arguments, 1);
+    return await this.#changeJobs('retryDeadLetters', options, {
+      title: 'the retry',
+      statuses: ['dead'],
+      apply: (id, limits) => retryJob(this.#store, id, limits),
+    });
   }
 
   /**
@@ -342,14 +383,30 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    *
    * @param id - The job ID that `push` returned.
    * @param options - The timeout and abort signal.
-   * @returns `false` if the job is running or does not exist.
+   * @returns `false` if the job is running or does not exist; `get` tells which.
    */
   async remove(id: string, options: CallOptions = {}): Promise<boolean> {
     checkArguments('call', arguments, 2);
     this.#calls.checkOutsideTransact('queue.remove');
     const limits = this.#calls.limits(untraced(options));
-    const deleted = this.#store.delete(toStoredJobId(id), REMOVABLE_STATUSES, 'unlessDead', limits);
+    const deleted = deleteJob(this.#store, toStoredJobId(id), REMOVABLE_STATUSES, 'unlessDead', limits);
     return await this.#named('remove', deleted);
+  }
+
+  /**
+   * Deletes the dead-letter jobs as `remove` does, so unlike with `purge`, their deduplication IDs stay
+   * reserved. The call works in batches and is not atomic, so repeat it after an error.
+   *
+   * @param options - The progress callback. `timeoutMs` applies to each batch.
+   * @returns The number of deleted jobs.
+   */
+  async removeDeadLetters(options: JobBatchOptions = {}): Promise<number> {
+    checkArguments('jobBatches', arguments, 1);
+    return await this.#changeJobs('removeDeadLetters', options, {
+      title: 'the removal',
+      statuses: ['dead'],
+      apply: (id, limits) => deleteJob(this.#store, id, ['dead'], 'unlessDead', limits),
+    });
   }
 
   /**
@@ -357,19 +414,74 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    * jobs that are pushed later are not affected. The call deletes in batches and is not atomic, so repeat it
    * after an error. Schedules remain, and get their next jobs back.
    *
-   * @param options - The status to delete. `timeoutMs` applies to each batch.
+   * @param options - The status to delete, and the progress callback. `timeoutMs` applies to each batch.
    * @returns The number of deleted jobs.
    */
   async purge(options: PurgeOptions = {}): Promise<number> {
     checkArguments('purge', arguments, 1);
-    this.#calls.checkOutsideTransact('queue.purge');
-    const statuses = REMOVABLE_STATUSES.filter(
-      (each) => options.status === undefined || each === options.status,
-    );
+    const { status, ...batchOptions } = options;
+    const statuses = REMOVABLE_STATUSES.filter((each) => status === undefined || each === status);
     if (statuses.length === 0) {
       throw invalidArgumentError(`job status must be one of ${REMOVABLE_STATUSES.join(', ')}`);
     }
-    return await this.#named('purge', this.#store.purge(statuses, this.#calls.limits(untraced(options))));
+    return await this.#changeJobs('purge', batchOptions, {
+      title: 'the purge',
+      statuses,
+      apply: (id, limits) => deleteJob(this.#store, id, statuses, 'always', limits),
+    });
+  }
+
+  /**
+   * Pauses the queue: the nodes give no job to any worker until `resume` is called. Running jobs finish, pushes
+   * succeed, and waiting jobs use up no attempts. A pause has no time limit.
+   *
+   * @param options - The timeout and abort signal.
+   * @returns `false` if the queue was already paused.
+   * @throws `PROTOCOL_MISMATCH` if the cluster is at feature level 0.3.
+   */
+  async pause(options: CallOptions = {}): Promise<boolean> {
+    checkArguments('call', arguments, 1);
+    return await this.#setPaused('pause', options);
+  }
+
+  /**
+   * Ends a pause, and wakes the workers for the waiting jobs.
+   *
+   * @param options - The timeout and abort signal.
+   * @returns `false` if the queue was not paused.
+   * @throws `PROTOCOL_MISMATCH` if the cluster is at feature level 0.3.
+   */
+  async resume(options: CallOptions = {}): Promise<boolean> {
+    checkArguments('call', arguments, 1);
+    return await this.#setPaused('resume', options);
+  }
+
+  /**
+   * Returns whether the queue is paused.
+   *
+   * @param options - The timeout and abort signal.
+   */
+  async isPaused(options: CallOptions = {}): Promise<boolean> {
+    checkOptionNames('call', options);
+    return await this.#named('isPaused', this.#store.isPaused(this.#calls.limits(untraced(options))));
+  }
+
+  /** Returns whether the call has changed the queue. */
+  async #setPaused(method: 'pause' | 'resume', options: CallOptions): Promise<boolean> {
+    this.#calls.checkOutsideTransact(`queue.${method}`);
+    const isPaused = method === 'pause';
+    const sent = this.#calls.write(untraced(options), {
+      type: 'queuePause',
+      key: this.#target.key,
+      isPaused,
+    });
+    const response = sent.then((message) => unwrapWriteResponse('queuePause', message));
+    return (await this.#named(method, response)).wasPaused !== isPaused;
+  }
+
+  #changeJobs(method: string, options: JobBatchOptions, change: BatchChange): Promise<number> {
+    this.#calls.checkOutsideTransact(`queue.${method}`);
+    return this.#named(method, changeJobs(this.#store, change, options));
   }
 
   get #workerDeps(): QueueWorkerDeps<Out> {

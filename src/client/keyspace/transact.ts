@@ -21,10 +21,12 @@ import {
   checkReadHasNoOptions,
   checkScanOptions,
   JOB_OPTIONS,
+  SCHEDULE_OPTIONS,
   toLifetimeFields,
   toTtlField,
   withoutIndex,
 } from '../arguments/checked-options.ts';
+import type { CronSpec } from '../arguments/cron.ts';
 import type { DeleteRange } from '../arguments/delete-ranges.ts';
 import type { Entry } from '../arguments/entry.ts';
 import { visibleSubranges } from '../arguments/internal-keys.ts';
@@ -36,6 +38,9 @@ import {
   type Pushable,
   type PushOperation,
   pushTargetOf,
+  type Schedulable,
+  type ScheduledJobOptions,
+  scheduleTargetOf,
   toPush,
 } from '../arguments/job-options.ts';
 import type { Key } from '../arguments/keys.ts';
@@ -46,6 +51,7 @@ import type { Range } from '../arguments/ranges.ts';
 import type { DecodedValue, Value } from '../arguments/values.ts';
 import type { RecordPage } from '../requests/read-queries-and-pages.ts';
 import { RangeReads } from './range-reads.ts';
+import { type PreparedChanges, ScheduleChanges } from './schedule-changes.ts';
 import type { ReadWriteSet, TransactionTurn } from './transaction-turns.ts';
 import { type BufferedWrite, type CommitStep, WriteBuffer } from './write-buffer.ts';
 
@@ -167,13 +173,17 @@ interface FinishedRun<Result> {
 /** Runs `body` once. Returns null if a compaction requires another run. */
 async function runBody<In, Out, Result>(
   body: TransactionBody<In, Out, Result>,
-  { view, read, readPage }: TransactContext<In, Out>,
+  { view, read, readPage, limits }: TransactContext<In, Out>,
 ): Promise<FinishedRun<Result> | null> {
   const attempt = new Attempt(read, readPage);
   try {
     const result = await body(new Transaction(view, attempt));
-    const txn = attempt.end();
-    if (txn !== null && attempt.pendingReadCount > 0) {
+    attempt.end();
+    const hasPendingReads = attempt.pendingReadCount > 0;
+    const txn = attempt.toTxn(
+      attempt.schedules.isEmpty ? undefined : await attempt.schedules.prepare(limits),
+    );
+    if (txn !== null && hasPendingReads) {
       // The code that waits for the read may write too, so a commit now could apply half of the transaction.
       throw invalidArgumentError(
         'the function of transact returned before a read had finished (missing await?)',
@@ -234,6 +244,42 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
     checkNoUnknownFields('a push in a transaction', options, JOB_OPTIONS);
     const push = toPush(pushTargetOf(queue, this.#view), value, options);
     this.#attempt.pushes.push({ ...push, value: new Uint8Array(push.value) });
+  }
+
+  /**
+   * Creates or updates a schedule when the transaction commits, as `queue.schedule` does. A transaction can set
+   * one schedule in each queue. It runs again if the schedule changes before the commit.
+   *
+   * @param queue - A queue of the same client.
+   * @param name - The name of the schedule in this queue; 1 to 100 characters.
+   * @param spec - The cron pattern and its time zone.
+   * @param value - The payload of each job, which is encoded with the codec of the queue.
+   * @param options - The type and retry policy of each job.
+   * @throws `INVALID_ARGUMENT` if the pattern or the time zone is invalid.
+   */
+  schedule<Payload>(
+    queue: Schedulable<Payload>,
+    name: string,
+    spec: CronSpec,
+    value: NoInfer<Payload>,
+    options: ScheduledJobOptions = {},
+  ): void {
+    this.#attempt.checkOpen();
+    checkArgumentCount(arguments, 5);
+    checkNoUnknownFields('a schedule in a transaction', options, SCHEDULE_OPTIONS);
+    this.#attempt.schedules.add(scheduleTargetOf(queue, this.#view).upsert(name, spec, value, options));
+  }
+
+  /**
+   * Deletes a schedule and its next job when the transaction commits, if the schedule exists.
+   *
+   * @param queue - A queue of the same client.
+   * @param name - The name of the schedule.
+   */
+  unschedule<Payload>(queue: Schedulable<Payload>, name: string): void {
+    this.#attempt.checkOpen();
+    checkArgumentCount(arguments, 2);
+    this.#attempt.schedules.add(scheduleTargetOf(queue, this.#view).remove(name));
   }
 
   /**
@@ -472,6 +518,7 @@ class Attempt {
   readonly reads = new Map<string, number>();
   readonly writes = new WriteBuffer();
   readonly pushes: PushOperation[] = [];
+  readonly schedules = new ScheduleChanges();
   readonly jobs = new Set<CompletionTarget>();
   readonly ranges: RangeReads;
   pendingReadCount = 0;
@@ -567,13 +614,16 @@ class Attempt {
     };
   }
 
-  /**
-   * Finishes the transaction and returns the comparisons and writes to commit. Returns null for a read-only
-   * transaction, which needs no commit because all its reads saw the same revision.
-   */
-  end(): BufferedTxn | null {
+  end(): void {
     this.#isOver = true;
-    const steps = [...this.writes.toSteps(), ...this.pushes];
+  }
+
+  /**
+   * Returns the comparisons and writes to commit. Returns null for a read-only transaction, which needs no
+   * commit because all its reads saw the same revision.
+   */
+  toTxn(schedules: PreparedChanges = { when: [], do: [] }): BufferedTxn | null {
+    const steps = [...this.writes.toSteps(), ...schedules.do, ...this.pushes];
     if (steps.length === 0 && this.jobs.size === 0) return null;
     const ofKeys = Array.from(
       this.reads,
@@ -587,6 +637,7 @@ class Attempt {
       when: [
         ...ofKeys.filter(({ target }) => !this.ranges.covers(target.start)),
         ...this.ranges.toComparisons(this.revision, this.reads),
+        ...schedules.when,
       ],
       do: steps,
       jobs: [...this.jobs],

@@ -10,7 +10,7 @@
  *   delete [a, z), increment b by 2    delete [a, b), put b = "2", delete (b, z)
  */
 import { encoder } from '../../wire/bytes/text-coders.ts';
-import type { KeyRange, Operation } from '../../wire/messages/client-protocol.ts';
+import type { KeyRange, Operation, TxnStep } from '../../wire/messages/client-protocol.ts';
 import { toLifetimeFields, toTtlField } from '../arguments/checked-options.ts';
 import { isInAnyRange, isInRange } from '../arguments/internal-keys.ts';
 import { compareKeys, keyBytes, keyText } from '../arguments/keys.ts';
@@ -86,6 +86,10 @@ export class WriteBuffer {
     }
     return steps;
   }
+}
+
+export function isCommitWrite(step: TxnStep): step is Step {
+  return ['put', 'delete', 'increment', 'queuePush'].includes(step.type);
 }
 
 export function deleteStep(target: KeyRange): Extract<Operation, { type: 'delete' }> {

@@ -80,7 +80,7 @@ const READS = new Set(
     sessions: 'list',
     fences: 'list verify',
     election: 'leader observe',
-    queue: 'counts get list deadLetters schedules',
+    queue: 'counts isPaused get list deadLetters schedules',
     db: 'get getWithMetadata getMany history scan count watch cache lockStatus listLocks listQueues verify',
   }).flatMap(([subject, methods]) => methods.split(' ').map((method) => `${subject}.${method}`)),
 );

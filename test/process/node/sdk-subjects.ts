@@ -42,6 +42,7 @@ export async function openSdkSubjects(db: sdk.Db): Promise<SdkSubjects> {
   const queue = db.queue('q');
   await queue.push('job');
   const job = await queue.take(HELD);
+  await queue.schedule('kept', { cron: '@yearly' }, 'job');
   const lease = await db.lease(HELD);
   const lock = await db.lock('held', HELD);
   const cache = await db.cache(RANGE);
@@ -64,6 +65,8 @@ export async function openSdkSubjects(db: sdk.Db): Promise<SdkSubjects> {
         put: [['k', '1', {}], LIFETIME],
         increment: [['n', 1, {}], 'ttlMs'],
         push: [[queue, 'job', {}], JOB],
+        schedule: [[queue, 's', { cron: '@yearly' }, 'job', {}], `${RETRY} type`],
+        unschedule: [[queue, 's']],
         complete: [[job]],
       },
     },
@@ -130,6 +133,7 @@ export async function openSdkSubjects(db: sdk.Db): Promise<SdkSubjects> {
       methods: {
         push: [['job', {}], `${CALL} ${JOB} fence`],
         schedule: [['s', { cron: '@yearly' }, 'job', {}], `${CALL} ${RETRY} type`],
+        runSchedule: [['kept', {}], CALL],
         unschedule: [['s', {}], CALL],
         schedules: [[{}], CALL],
         work: [[noop, {}], 'concurrency signal jobTimeoutMs onError ttlMs label'],
@@ -138,8 +142,13 @@ export async function openSdkSubjects(db: sdk.Db): Promise<SdkSubjects> {
         get: [['1', {}], CALL],
         list: [[{}], `${CALL} status after`],
         deadLetters: [[{}], CALL],
-        purge: [[{}], `${CALL} status`],
+        purge: [[{}], `${CALL} onProgress status`],
+        pause: [[{}], CALL],
+        resume: [[{}], CALL],
+        isPaused: [[{}], CALL],
         retry: [['1', {}], CALL],
+        retryDeadLetters: [[{}], `${CALL} onProgress`],
+        removeDeadLetters: [[{}], `${CALL} onProgress`],
         remove: [['1', {}], CALL],
       },
     },

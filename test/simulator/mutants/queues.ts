@@ -58,7 +58,7 @@ export const QUEUES: readonly Mutant[] = [
   {
     name: 'queue-remove-keeps-dedup-id',
     effect: 'A push after a removal adds no job.',
-    file: 'src/client/coordination/queue-store.ts',
+    file: 'src/client/coordination/queue-changes.ts',
     find: 'do: releaseIfNewerThan(0),',
     replace: 'do: releaseIfNewerThan(dedupId.modRevision),',
     detector: violates('remove and purge release a dedupId'),
@@ -161,6 +161,22 @@ export const QUEUES: readonly Mutant[] = [
     find: 'chooseWorkers(this, this.wakeCount, requester);',
     replace: "chooseWorkers(this, this.count('idle'), requester);",
     detector: violates('a push wakes at most one worker'),
+  },
+  {
+    name: 'queue-take-ignores-pause',
+    effect: 'A worker that asks for a job gets one from a paused queue.',
+    file: 'src/kv/operations/queue-operations.ts',
+    find: 'if (!isBlocked && !isPaused)',
+    replace: 'if (!isBlocked)',
+    detector: violates('a paused queue starts no job'),
+  },
+  {
+    name: 'queue-resume-wakes-nobody',
+    effect: 'The jobs of a resumed queue wait until the next push.',
+    file: 'src/kv/operations/queue-operations.ts',
+    find: 'countPause(-weight);\n    queue.wakeForWaitingJobs();',
+    replace: 'countPause(-weight);',
+    detector: violates('a waiting job wakes an idle worker'),
   },
   {
     name: 'queue-schedule-trusts-the-clock',

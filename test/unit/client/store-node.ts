@@ -13,7 +13,7 @@ import { readLevelName } from '../../../src/wire/messages/read-level.ts';
 import { asMemberId } from '../../../src/wire/names/member-id.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/node-defaults.ts';
 import { decodePrefixedOperation } from '../../../src/wire/operations/session-prefix.ts';
-import { INITIAL_FEATURE_LEVEL } from '../../../src/wire/versions.ts';
+import { FEATURE_LEVELS } from '../../../src/wire/versions.ts';
 import { NEVER_FULL } from '../../support/client-memory.ts';
 import { newScheduler } from '../../support/scheduler.ts';
 import { serveWatches } from '../server/loop/watches/watcher.ts';
@@ -87,7 +87,7 @@ export class StoreNode implements AsyncDisposable {
         const rejection = checkWriteRequest(
           { session, sequence, operation },
           DEFAULT_LIMITS,
-          INITIAL_FEATURE_LEVEL,
+          FEATURE_LEVELS.max,
         );
         if (rejection !== null) return to.send(failedResponse(id, rejection.code));
         if (!decoded.value.operation.type.startsWith('session')) store.beforeWrite(decoded.value.operation);

@@ -53,6 +53,10 @@ const CALLS: Readonly<Record<string, (db: Db) => Promise<unknown>>> = {
   'queue.remove': (db) => db.queue('q').remove('1'),
   'queue.retry': (db) => db.queue('q').retry('1'),
   'queue.purge': (db) => db.queue('q').purge(),
+  'queue.retryDeadLetters': (db) => db.queue('q').retryDeadLetters(),
+  'queue.removeDeadLetters': (db) => db.queue('q').removeDeadLetters(),
+  'queue.pause': (db) => db.queue('q').pause(),
+  'queue.resume': (db) => db.queue('q').resume(),
 };
 
 // Guarantees: WRITE-6

@@ -3,21 +3,24 @@
  * wake-up. So this queue gets a few jobs at a time, no job ends before all have started, and no lease
  * expires.
  */
+import type { Queue } from '../../../../src/client/coordination/queue.ts';
 import type { Job } from '../../../../src/client/coordination/queue-job.ts';
 import type { Db } from '../../../../src/client/db.ts';
 import { isTransient } from '../../../../src/client/engine/rules/retry-policy.ts';
 import type { RandomStream } from '../../kernel/random.ts';
-import type { QueueInvariants } from './queue-invariants.ts';
+import { resultOf } from './producer.ts';
+import { PAUSE_HOLDS, type QueueInvariants } from './queue-invariants.ts';
 
 const QUEUE = 'rare';
 const COUNT_IDLE = { count: { prefix: `~queue/${QUEUE}#idle/` } };
 const WORKERS = 5;
 const MAX_JOBS = 3;
 const TTL_MS = 600_000;
+const TAKE_TIMEOUT_MS = 1_000;
 const WOKEN = 'a waiting job wakes an idle worker';
 
 /** The reasons for which a job begins to wait. */
-const CAUSES = ['push', 'delay', 'backoff', 'retry'] as const;
+const CAUSES = ['push', 'delay', 'backoff', 'retry', 'resume'] as const;
 
 interface IdleWorkersContext {
   readonly invariants: QueueInvariants;
@@ -64,6 +67,7 @@ export class IdleWorkers {
     const queue = this.#db.queue(QUEUE, { backoffMs: 300 });
     const delayMs = cause === 'delay' ? 300 : 0;
     const ids: string[] = [];
+    if (cause === 'resume') await this.#insist(() => queue.pause());
     while (ids.length < count) {
       const push = { push: queue, value: '', type: cause, delayMs, dedupId: `${round} ${ids.length}` };
       const { results } = await this.#insist(() => this.#db.txn({ do: [COUNT_IDLE, push, COUNT_IDLE] }));
@@ -80,6 +84,7 @@ export class IdleWorkers {
       });
       for (const id of ids) await this.#insist(() => queue.retry(id));
     }
+    if (cause === 'resume') await this.#resumeAfterTake(queue);
     await eventually(WOKEN, async () =>
       this.#started.length === count
         ? null
@@ -87,6 +92,20 @@ export class IdleWorkers {
     );
     invariants.count(`idle workers woken by a ${cause}`);
     for (const end of this.#started.splice(0)) end();
+  }
+
+  /** Only a worker that asks shows that the nodes enforce the pause, because no idle worker is woken. */
+  async #resumeAfterTake(queue: Queue): Promise<void> {
+    const { invariants, eventually } = this.#run;
+    const taken = await resultOf(queue.take({ timeoutMs: TAKE_TIMEOUT_MS }));
+    if (typeof taken !== 'string' || this.#started.length > 0) {
+      invariants.violated(PAUSE_HOLDS, 'one has started');
+    }
+    await eventually(WOKEN, async () => {
+      const workers = await this.#insist(() => this.#db.count({ prefix: `~queue/${QUEUE}#worker/` }));
+      return workers === WORKERS ? null : 'the worker of the take is left';
+    });
+    await this.#insist(() => queue.resume());
   }
 
   async #handle(job: Job): Promise<void> {

@@ -23,6 +23,8 @@ const REMOVED = 'a removed job does not run';
 const ONE_JOB = 'no occurrence of a schedule gets two jobs';
 // Guarantees: QUEUE-15
 export const SCHEDULE_CONTINUES = 'a schedule continues while a worker runs';
+// Guarantees: QUEUE-16
+export const PAUSE_HOLDS = 'a paused queue starts no job';
 /** The invariant that says which jobs may exist, by the way in which a job was pushed. */
 const EXISTENCE = {
   alone: 'a queue has only the jobs that were pushed',

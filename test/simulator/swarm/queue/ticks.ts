@@ -66,7 +66,9 @@ export class Ticks {
   async #declare(db: Db): Promise<true> {
     const { draws } = this.#run;
     const retry = { maxAttempts: draws.pick([1, 2]), backoffMs: 1_500 };
-    await db.queue(QUEUE).schedule(NAME, { cron: '* * * * * *' }, draws.pick(['old', 'new']), retry);
+    const schedule = [NAME, { cron: '* * * * * *' }, draws.pick(['old', 'new']), retry] as const;
+    if (draws.chance(50)) await db.queue(QUEUE).schedule(...schedule);
+    else await db.transact((tx) => tx.schedule(db.queue(QUEUE), ...schedule));
     return true;
   }
 

@@ -64,6 +64,10 @@ async function nextRun(): Promise<string | undefined> {
   return schedule?.nextRunAt?.toISOString();
 }
 
+async function lastRun() {
+  return (await listed())[0]?.lastRun;
+}
+
 async function nextValue(): Promise<string | undefined> {
   const [schedule] = await listed();
   return (await queue.get(schedule?.jobId ?? '0'))?.entry.text();
@@ -556,4 +560,121 @@ test('a worker reports an unreadable schedule, and repairs the others', async ()
   expect(onError.mock.calls).toMatchObject([[{ code: 'INVALID_ARGUMENT', message }, undefined]]);
   expect(await listed()).toMatchObject([{ status: 'delayed' }, { status: 'missing', cron: '' }]);
   expect(await queue.unschedule('written by hand')).toBe(true);
+});
+
+test('runSchedule adds a job with the options of its schedule, and leaves the next one as it is', async () => {
+  await queue.schedule('nightly', NIGHTLY, 'a', { type: 'report', maxAttempts: 2 });
+  const [before] = await listed();
+  const { id } = await queue.runSchedule('nightly');
+  const job = await queue.take();
+  expect(job).toMatchObject({ id, type: 'report', maxAttempts: 2 });
+  expect([job.entry.text(), job.schedule]).toEqual([
+    'a',
+    { name: 'nightly', dueAt: new Date(NOON), skipped: 0 },
+  ]);
+  await job.done();
+  const done = { jobId: id, dueAt: new Date(NOON), status: 'done', error: undefined };
+  expect(await listed()).toEqual([{ ...before, lastRun: done }]);
+  await expect(queue.runSchedule('weekly')).rejects.toMatchObject({ code: 'NOT_FOUND' });
+});
+
+test('the last run follows its job, and a removed job does not count as done', async () => {
+  await queue.schedule('nächtlich', NIGHTLY, 'a', { maxAttempts: 2 });
+  expect(await lastRun()).toBeUndefined();
+  passUntil(TONIGHT);
+  const job = await queue.take(LONG_TTL);
+  expect(await lastRun()).toEqual({
+    jobId: job.id,
+    dueAt: new Date(TONIGHT),
+    status: 'running',
+    error: undefined,
+  });
+  await job.fail('first');
+  expect(await lastRun()).toMatchObject({ status: 'retrying', error: 'first' });
+  passUntil(new Date(wallMs + HOUR_MS));
+  await (await queue.take()).fail('second');
+  expect(await lastRun()).toMatchObject({ jobId: job.id, status: 'dead', error: 'second' });
+  await queue.purge({ status: 'dead' });
+  expect(await lastRun()).toMatchObject({ jobId: job.id, status: 'removed' });
+});
+
+test('the success of an earlier job does not hide that the last run is dead', async () => {
+  await queue.schedule('nightly', NIGHTLY, 'a');
+  const ids = [];
+  for (const error of ['earlier', 'last']) {
+    ids.push((await queue.runSchedule('nightly')).id);
+    await (await queue.take()).fail(error, { retry: false });
+  }
+  for (const [id = '', status] of [
+    [ids[0], 'dead'],
+    [ids[1], 'done'],
+  ]) {
+    await queue.retry(id);
+    const job = await queue.take();
+    await db.transact((tx) => tx.complete(job));
+    expect(await lastRun()).toMatchObject({ jobId: ids[1], status });
+  }
+});
+
+// Guarantees: QUEUE-17
+test('a transaction creates and deletes a schedule with its other writes, or not at all', async () => {
+  const create = (fails: boolean) =>
+    db.transact((tx) => {
+      tx.push(queue, 'welcome');
+      tx.put('tenant', 'active');
+      tx.schedule(queue, 'nightly', NIGHTLY, 'a', { type: 'report' });
+      tx.schedule(db.queue('other'), 'nightly', NIGHTLY, 'b');
+      if (fails) tx.increment('not a number');
+    });
+  await db.put('not a number', 'x');
+  await expect(create(true)).rejects.toMatchObject({ code: 'NOT_A_COUNTER' });
+  expect(await listed()).toEqual([]);
+
+  await create(false);
+  expect([await nextRun(), await nextValue()], 'the next job is not the earlier push').toEqual([
+    TONIGHT,
+    'a',
+  ]);
+  expect(await listed(db.queue('other'))).toMatchObject([{ status: 'delayed' }]);
+  await create(false);
+  expect(await queue.counts()).toMatchObject({ waiting: 2, delayed: 1 });
+
+  await db.transact((tx) => {
+    tx.delete('tenant');
+    tx.unschedule(queue, 'nightly');
+    tx.unschedule(queue, 'absent');
+  });
+  expect([await listed(), await db.get('tenant'), (await queue.counts()).delayed]).toEqual([
+    [],
+    undefined,
+    0,
+  ]);
+});
+
+test('concurrent transactions that change one schedule leave it one job', async () => {
+  await using other = await connectWithPlatform(
+    { ...nodePlatform, wallNow: () => wallMs },
+    store.node.url,
+    {},
+  );
+  await Promise.all(
+    [db, other, db].map((client, at) =>
+      client.transact((tx) => tx.schedule(client.queue('q'), 'nightly', NIGHTLY, String(at))),
+    ),
+  );
+  expect(await queue.counts()).toMatchObject({ waiting: 0, delayed: 1 });
+});
+
+test('a transaction with two schedules of one queue, or with a misleading one, writes nothing', async () => {
+  const twoSchedules = db.transact((tx) => {
+    tx.put('tenant', 'active');
+    for (const name of ['a', 'b']) tx.schedule(queue, name, NIGHTLY, '');
+  });
+  await expect(twoSchedules).rejects.toThrow('only one schedule per queue, not both "a" and "b"');
+  const misleading = db.transact((tx) => {
+    tx.put('tenant', 'active');
+    tx.schedule(queue, 'a', { cron: '0 12 * * ? *' }, '');
+  });
+  await expect(misleading).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
+  expect([await db.get('tenant'), await listed()]).toEqual([undefined, []]);
 });
