@@ -8,7 +8,7 @@ groups:
         expr: histogram_quantile(0.99, sum by (job, kind, le) (rate(quorate_request_duration_seconds_bucket[5m])))
       - record: instance:quorate_log_write_duration_seconds:p99
         expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(quorate_log_write_duration_seconds_bucket[5m])))
-      # A partitioned node keeps reporting its old queues, so these two use only the node that has applied the most entries.
+      # A partitioned node keeps reporting its old queues, so these three use only the node that has applied the most entries.
       # The 0.5 breaks a tie in favor of a node that has a leader.
       - record: job_queue_status:quorate_queue_jobs:current
         expr: |
@@ -17,6 +17,10 @@ groups:
       - record: job_queue:quorate_queue_oldest_job_age_seconds:current
         expr: |
           max by (job, queue) (quorate_queue_oldest_job_age_seconds
+          and on (job, instance) topk by (job) (1, quorate_applied_index + 0.5 * quorate_has_leader))
+      - record: job_queue:quorate_queue_paused:current
+        expr: |
+          max by (job, queue) (quorate_queue_paused
           and on (job, instance) topk by (job) (1, quorate_applied_index + 0.5 * quorate_has_leader))
 
   - name: quorate-alerts
@@ -269,10 +273,12 @@ groups:
           runbook: docs/operate/troubleshoot.md#the-backup-job-fails
 
       # The queues whose names Prometheus may not read share one series without the label `queue`.
+      # Its age leaves out the paused queues, so only a named queue needs the `unless`.
       - alert: QuorateQueueStalled
         expr: |
           job_queue:quorate_queue_oldest_job_age_seconds:current > 5
           and on (job, queue) job_queue_status:quorate_queue_jobs:current{status="running"} == 0
+          unless on (job, queue) job_queue:quorate_queue_paused:current{queue!=""} > 0
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -283,10 +289,19 @@ groups:
         expr: |
           job_queue:quorate_queue_oldest_job_age_seconds:current > 900
           unless on (job, queue) ALERTS{alertname="QuorateQueueStalled", alertstate="firing"}
+          unless on (job, queue) job_queue:quorate_queue_paused:current{queue!=""} > 0
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: 'the oldest job of {{ or $labels.queue "a queue" }} in {{ $labels.job }} has waited {{ $value | humanizeDuration }}'
+          runbook: docs/operate/troubleshoot.md#jobs-are-not-processed
+
+      - alert: QuorateQueuePaused
+        expr: job_queue:quorate_queue_paused:current > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ or $labels.queue "a queue" }} in {{ $labels.job }} is paused, and starts no job until it is resumed'
           runbook: docs/operate/troubleshoot.md#jobs-are-not-processed
 
       - alert: QuorateQueueDeadLetters

@@ -270,6 +270,7 @@ const TABLE = {
     level: 'warning',
     meaning: 'The Node.js version does not support some runtime hooks, such as those that harden listeners.',
   },
+  'queue-paused': { level: 'warning', meaning: 'A queue is paused, and starts no job until it is resumed.' },
   'schedule-misleading': {
     level: 'warning',
     meaning:
@@ -327,7 +328,10 @@ const TABLE = {
     level: 'note',
     meaning: 'A stored access rule probably names other keys than intended, as `read "config/*"` does.',
   },
-  'schedules-unchecked': { level: 'note', meaning: 'Not all schedules could be read within `--timeout`.' },
+  'schedules-unchecked': {
+    level: 'note',
+    meaning: 'Not all schedules and pauses could be read within `--timeout`.',
+  },
   'nodejs-outdated': {
     level: 'note',
     meaning: 'The Node.js version of a node is end-of-life, or too old for this version of Quorate.',

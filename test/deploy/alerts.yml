@@ -271,6 +271,37 @@ tests:
           - { labels: '{alertname="QuorateQueueBacklog"}', value: 1 }
       - { expr: *firing, eval_time: 35m, exp_samples: [] }
 
+  - name: a named queue is paused and resumed, while one without a name stalls beside a paused one
+    interval: 1m
+    input_series:
+      - series: 'quorate_applied_index{job="quorate",instance="n1"}'
+        values: "9x60"
+      - series: 'quorate_has_leader{job="quorate",instance="n1"}'
+        values: "1x60"
+      - series: 'quorate_queue_paused{job="quorate",instance="n1",queue="mails"}'
+        values: "1x30 0x30"
+      - series: 'quorate_queue_oldest_job_age_seconds{job="quorate",instance="n1",queue="mails"}'
+        values: "0+60x30 0x30"
+      - series: 'quorate_queue_jobs{job="quorate",instance="n1",queue="mails",status="running"}'
+        values: "0x60"
+      - series: 'quorate_queue_paused{job="quorate",instance="n1"}'
+        values: "0x35 1x25"
+      - series: 'quorate_queue_oldest_job_age_seconds{job="quorate",instance="n1"}'
+        values: "0x35 60+60x25"
+      - series: 'quorate_queue_jobs{job="quorate",instance="n1",status="running"}'
+        values: "0x60"
+    promql_expr_test:
+      - { expr: *firing, eval_time: 14m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 28m
+        exp_samples:
+          - { labels: '{alertname="QuorateQueuePaused"}', value: 1 }
+      - { expr: *firing, eval_time: 35m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 45m
+        exp_samples:
+          - { labels: '{alertname="QuorateQueueStalled"}', value: 1 }
+
   - name: dead-letter jobs are retried, while a partitioned node still reports them
     interval: 1m
     input_series:

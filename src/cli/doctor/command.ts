@@ -12,8 +12,8 @@ export function addDoctorCommand(parent: Command, io: Io, setExitCode: (code: Ex
     .summary('Diagnose cluster problems and suggest fixes')
     .description(
       'Check all members and list problems by severity, one line per cause, with a suggested fix. Covers the ' +
-        'current state, the last 15 minutes, anything that would prevent a node from restarting, and misleading ' +
-        'schedules and access rules, if you may read them. Findings are ' +
+        'current state, the last 15 minutes, anything that would prevent a node from restarting, and, if you may read ' +
+        'them, paused queues and misleading schedules and access rules. Findings are ' +
         'rechecked after one second, or for up to ten seconds if nodes have just started. Exits with code 7 on ' +
         'warnings or critical findings, but not on notes.',
     )
@@ -29,22 +29,25 @@ export function addDoctorCommand(parent: Command, io: Io, setExitCode: (code: Ex
         { pollUntilFindingsStable, printDiagnosis },
         { FINDING_CAUSES, needsAction, sortBySeverity },
         { withConnectionFlags },
-        { findMisleadingInput },
+        { checkStoredData },
       ] = await Promise.all([
         import('../cluster/fetch-status.ts'),
         import('./doctor.ts'),
         import('../../health/finding-causes.ts'),
         import('../cluster/format-findings.ts'),
-        import('./misleading-input.ts'),
+        import('./stored-data.ts'),
       ]);
       const diagnosis = await pollUntilFindingsStable(
         () => fetchFullClusterReport(connection, timeoutMs),
         (ms) => sleep(systemClock, ms),
       );
-      // In an outage, reads would only delay the diagnosis.
-      const isCritical = diagnosis.findings.some(({ cause }) => FINDING_CAUSES[cause].level === 'critical');
-      const misleading = isCritical ? [] : await findMisleadingInput({ connection, timeoutMs });
-      const findings = sortBySeverity([...diagnosis.findings, ...misleading]);
+      // In an outage, reads would only delay the diagnosis. A full store still serves them.
+      const isOutage = diagnosis.findings.some(
+        ({ cause }) =>
+          FINDING_CAUSES[cause].level === 'critical' && cause !== 'disk-full' && cause !== 'memory-full',
+      );
+      const stored = isOutage ? [] : await checkStoredData({ connection, timeoutMs });
+      const findings = sortBySeverity([...diagnosis.findings, ...stored]);
       await printDiagnosis(out, { ...diagnosis, findings: withConnectionFlags(findings, command) });
       if (findings.some(needsAction)) setExitCode(EXIT.unhealthy);
     });

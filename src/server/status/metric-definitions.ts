@@ -131,6 +131,13 @@ export const NATIVE_METRICS: readonly MetricDefinition[] = [
       })),
   },
   {
+    name: 'quorate_queue_paused',
+    type: 'gauge',
+    help: '1 if the queue is paused. For the queues that share a series, the number of paused ones.',
+    value: ({ queues }) =>
+      (queues?.series ?? []).map(({ queue, pausedCount }) => ({ value: pausedCount, labels: { queue } })),
+  },
+  {
     name: 'quorate_queues_truncated',
     type: 'gauge',
     help: '1 if there are too many queues to count and the queue metrics are incomplete.',

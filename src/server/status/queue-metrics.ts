@@ -16,8 +16,10 @@ export interface QueueMetrics extends Pick<QueueDepths, 'isTruncated'> {
   readonly series: readonly QueueSeries[];
 }
 
-interface QueueSeries extends Omit<QueueDepth, 'prefix'> {
+interface QueueSeries extends Pick<QueueDepth, 'jobs' | 'oldestAgeMs'> {
   readonly queue: string;
+  /** The number of paused queues that the series stands for. */
+  readonly pausedCount: number;
 }
 
 /** `permissions` are those of the caller; null if it has all. */
@@ -26,14 +28,21 @@ export function queueMetrics(
   permissions: Permissions | 'none' | null,
 ): QueueMetrics {
   const named: QueueSeries[] = [];
-  const others = { queue: '', jobs: { waiting: 0, delayed: 0, running: 0, dead: 0 }, oldestAgeMs: 0 };
-  for (const { prefix, jobs, oldestAgeMs } of queues) {
+  const others = {
+    queue: '',
+    jobs: { waiting: 0, delayed: 0, running: 0, dead: 0 },
+    oldestAgeMs: 0,
+    pausedCount: 0,
+  };
+  for (const { prefix, jobs, oldestAgeMs, isPaused } of queues) {
     const queue = named.length < MAX_NAMED_QUEUES && maySeeName(prefix, permissions) ? labelOf(prefix) : null;
     if (queue === null) {
       for (const status of JOB_STATUSES) others.jobs[status] += jobs[status];
-      others.oldestAgeMs = Math.max(others.oldestAgeMs, oldestAgeMs);
+      // The alerts ignore the age of a paused queue, and could not tell it from those of the others.
+      if (isPaused) others.pausedCount += 1;
+      else others.oldestAgeMs = Math.max(others.oldestAgeMs, oldestAgeMs);
     } else {
-      named.push({ queue, jobs, oldestAgeMs });
+      named.push({ queue, jobs, oldestAgeMs, pausedCount: Number(isPaused) });
     }
   }
   return { series: [...named, others], isTruncated };

@@ -22,7 +22,7 @@ test('a login with permissions to only some keys can put a value from standard i
   expect(JSON.parse(out)).toMatchObject({ type: 'put', ageMs: expect.any(Number) });
 });
 
-test('doctor names misleading schedules and rules to a user who may read them, and the rules survive an export', async () => {
+test('doctor names paused queues and misleading schedules and rules to a user who may read them, and the rules survive an export', async () => {
   await using cluster = await Cluster.start();
   const env = { QUORATE_ENDPOINTS: cluster.endpoints, QUORATE_TIMEOUT: '30s' };
   const run = (line: string, input = '') => quorate(line.split(' '), { env, input });
@@ -33,6 +33,7 @@ test('doctor names misleading schedules and rules to a user who may read them, a
   );
   const record = { cron: '0 12 * * ? *', timezone: 'UTC', jobOptions: {}, occurrenceMs: 0 };
   await db.put('~queue/reports#schedule/noon', JSON.stringify(record));
+  await db.queue('a 39').pause();
   await run('access password root', 'secret-word');
   await run('access apply -', 'auth off\nuser ada observe');
   await run('access password ada', 'secret-word');
@@ -46,9 +47,10 @@ test('doctor names misleading schedules and rules to a user who may read them, a
   const misleading = async (user: string) => {
     const { out } = await run(`doctor -o raw --user ${user}:secret-word`);
     expect(out).toContain('loopback-only');
-    return out.split('\n').filter((line) => /misleading|unchecked/u.test(line));
+    return out.split('\n').filter((line) => /paused|misleading|unchecked/u.test(line));
   };
   expect(await misleading('root')).toEqual([
+    expect.stringMatching(/^warning\tqueue-paused.*"a 39" is paused.*\tquorate queue resume 'a 39'$/u),
     expect.stringMatching(/^warning\tschedule-misleading.*"noon" of queue "reports".*ends with a year/u),
     expect.stringMatching(/^note\trule-misleading.*read "config\/\*" of ada/u),
   ]);

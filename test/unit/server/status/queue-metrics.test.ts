@@ -7,6 +7,7 @@ import type { NodeAdminDeps } from '../../../../src/server/admin/node-admin-deps
 import { MAX_NAMED_QUEUES } from '../../../../src/server/status/queue-metrics.ts';
 import { knownStatus } from '../../../support/known-status.ts';
 import { adminRuntime, nodeAdmin } from '../../../support/node-admin.ts';
+import { pause } from '../../kv/queue-requests.ts';
 import { bytes, put, Store } from '../../kv/store.ts';
 import { ManualClock } from '../../transport/manual-clock.ts';
 
@@ -44,6 +45,19 @@ test('the age is that of the job that has waited longest, without its delay', ()
   store.runAt(7_000, { type: 'keyExpire', limit: 10 });
   store.machine.advance(Infinity);
   expect(samples(scrape(store), AGE)).toEqual(['a=8', 'b=4', 'c=0', '=0']);
+});
+
+test('a paused queue keeps its age in a series of its own, but not in the shared one', () => {
+  const store = new Store();
+  store.runAt(1_000, push('a'), pause(true, '~queue/a#'));
+  store.runAt(2_000, push('b'));
+  const paused = /^quorate_queue_paused\{queue="(.*)"\} (\S+)$/gmu;
+  const [named, shared] = [scrape(store), scrape(store, 'user board observe')];
+  expect([samples(named, paused), samples(named, AGE)]).toEqual([
+    ['a=1', 'b=0', '=0'],
+    ['a=9', 'b=8', '=0'],
+  ]);
+  expect([samples(shared, paused), samples(shared, AGE)]).toEqual([['=1'], ['=8']]);
 });
 
 test.each([
