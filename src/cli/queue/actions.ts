@@ -1,55 +1,59 @@
-/** The actions of `queue …`. */
-import { isNotApplied, withOutcome } from '../../admin/failures.ts';
-import type { PurgeOptions, Queue } from '../../client/coordination/queue.ts';
-import { bytesToJson } from '../../wire/bytes/json-bytes.ts';
+/** The actions of `queue …` that change a queue. */
+import { formatDuration } from '../../base/format.ts';
+import { shellQuote } from '../../base/printable.ts';
+import type {
+  JobBatchOptions,
+  JobInfo,
+  JobOptions,
+  PurgeOptions,
+  PushResult,
+  Queue,
+} from '../../client/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { CommandContext } from '../command/context.ts';
-import { allPages } from '../command/pages.ts';
-import { bytesToPrintableText } from '../terminal/bytes-to-text.ts';
-import type { OutputRow } from '../terminal/output.ts';
+import type { Output } from '../terminal/output.ts';
+
+export interface PushFlags extends Pick<JobOptions, 'type' | 'dedupId' | 'maxAttempts'> {
+  readonly delay?: number;
+}
 
 const SCHEDULES_REMAIN =
   'workers restore the next job of a schedule; to stop the schedule, use quorate queue unschedule';
 
-export async function printQueues({ db, out }: CommandContext, prefix: string): Promise<void> {
-  async function* rows(): AsyncGenerator<OutputRow> {
-    for await (const queue of allPages((after) => db.listQueues({ prefix, after }))) {
-      yield toRow(queue, [queue.name, queue.waiting, queue.delayed, queue.running, queue.dead]);
-    }
-  }
-  await out.printMany(['NAME', 'WAITING', 'DELAYED', 'RUNNING', 'DEAD'], rows());
-}
-
-export async function printDeadLetterJobs(
-  { db, out, printNotice }: CommandContext,
+export async function pushJob(
+  { db, out }: CommandContext,
   name: string,
+  value: string | Uint8Array,
+  { type, delay, dedupId, maxAttempts }: PushFlags,
 ): Promise<void> {
-  async function* rows(): AsyncGenerator<OutputRow> {
-    for await (const job of db.queue(name).deadLetters()) {
-      const { id, type, schedule, attempts, error, cause, stack, value } = job;
-      const failedAt = job.failedAt?.toJSON();
-      const json = { id, type, schedule, attempts, failedAt, error, cause, stack, value: bytesToJson(value) };
-      yield toRow(json, [id, type, attempts, failedAt, error, cause, value]);
-    }
-  }
-  const count = await out.printMany(['ID', 'TYPE', 'ATTEMPTS', 'FAILED', 'ERROR', 'CAUSE', 'VALUE'], rows());
-  if (count === 0 && out.format === 'table') {
-    printNotice('no dead-letter jobs found for this queue; check the name with quorate queue list');
+  await printPush(out, await db.queue(name).push(value, { type, delayMs: delay, dedupId, maxAttempts }));
+}
+
+export async function runSchedule(
+  { db, out }: CommandContext,
+  name: string,
+  schedule: string,
+): Promise<void> {
+  await printPush(out, await db.queue(name).runSchedule(schedule));
+}
+
+export async function pauseQueue({ db, out, printNotice }: CommandContext, name: string): Promise<void> {
+  const queue = db.queue(name);
+  // Read first, so that a failed read cannot hide a successful pause.
+  const counts = await queue.counts();
+  const changed = await queue.pause();
+  const sentence = changed ? `paused queue "${name}"` : `queue "${name}" was already paused`;
+  await out.printOne({ json: { changed }, raw: String(changed), cells: [sentence] });
+  // A misspelled name would leave the intended queue running.
+  if (Object.values(counts).every((count) => count === 0)) {
+    printNotice('this queue has no jobs; check the name with quorate queue list');
   }
 }
 
-export async function printSchedules({ db, out, printNotice }: CommandContext, name: string): Promise<void> {
-  async function* rows(): AsyncGenerator<OutputRow> {
-    for await (const schedule of db.queue(name).schedules()) {
-      const { cron, timezone, nextRunAt, status } = schedule;
-      const nextRun = nextRunAt?.toJSON()?.replace(/\.\d+/u, '');
-      yield toRow(schedule, [schedule.name, cron, timezone, nextRun, status]);
-    }
-  }
-  const count = await out.printMany(['NAME', 'CRON', 'TIME ZONE', 'NEXT RUN', 'STATUS'], rows());
-  if (count === 0 && out.format === 'table') {
-    printNotice('no schedules found for this queue; check the name with quorate queue list');
-  }
+export async function resumeQueue({ db, out }: CommandContext, name: string): Promise<void> {
+  const changed = await db.queue(name).resume();
+  const sentence = changed ? `resumed queue "${name}"` : `queue "${name}" was not paused`;
+  await out.printOne({ json: { changed }, raw: String(changed), cells: [sentence] });
 }
 
 export async function removeSchedule(
@@ -63,44 +67,82 @@ export async function removeSchedule(
   await out.printOne({ json: { removed: 1 }, raw: '1', cells: ['removed 1 schedule'] });
 }
 
-export async function updateJobs(
+export async function retryJob({ db, out }: CommandContext, name: string, id: string): Promise<void> {
+  const queue = db.queue(name);
+  if (await queue.retry(id)) return await printJobCount(out, 'retried', 1);
+  const job = await queue.get(id);
+  const reason = job === undefined ? '' : `; that job is ${job.status}`;
+  throw new QuorateError('NOT_FOUND', `queue "${name}" has no dead-letter job ${id}${reason}`);
+}
+
+export async function removeJob(
   { db, out, printNotice }: CommandContext,
-  verb: 'retry' | 'remove',
   name: string,
-  target: { readonly id: string } | 'all',
+  id: string,
 ): Promise<void> {
   const queue = db.queue(name);
   // Read first, so that a failed read cannot hide a successful removal.
-  const counts = verb === 'remove' && target === 'all' ? await queue.counts() : null;
-  const restoresJob = verb === 'remove' && target !== 'all' && (await hasSchedule(queue, target.id));
-  let count = 0;
-  try {
-    for await (const { id } of target === 'all' ? queue.deadLetters() : [target]) {
-      if (await queue[verb](id)) count += 1;
-    }
-  } catch (error) {
-    throw count > 0 && isNotApplied(error) ? withOutcome(error, 'unknown') : error;
+  const restoresJob = await hasSchedule(queue, id);
+  if (!(await queue.remove(id))) {
+    const job = await queue.get(id);
+    throw job === undefined
+      ? new QuorateError('NOT_FOUND', `queue "${name}" has no job ${id}`)
+      : runningJobError(job);
   }
-  if (count === 0 && target !== 'all') {
-    const statuses = verb === 'retry' ? 'dead-letter' : 'waiting, delayed or dead-letter';
-    throw new QuorateError('NOT_FOUND', `queue "${name}" has no ${statuses} job ${target.id}`);
-  }
-  if (counts !== null && counts.waiting + counts.delayed > 0) {
-    printNotice('waiting or delayed jobs remain; to delete them, use quorate queue purge');
-  }
-  await printJobCount(out, verb === 'retry' ? 'retried' : 'removed', count);
+  await printJobCount(out, 'removed', 1);
   if (restoresJob) printNotice(SCHEDULES_REMAIN);
 }
 
+export async function retryDeadLetters(context: CommandContext, name: string): Promise<void> {
+  const queue = context.db.queue(name);
+  const { dead } = await queue.counts();
+  await changeJobs(context, ['retrying', 'retried'], dead, (options) => queue.retryDeadLetters(options));
+}
+
+export async function removeDeadLetters(context: CommandContext, name: string): Promise<void> {
+  const queue = context.db.queue(name);
+  const { dead, waiting, delayed } = await queue.counts();
+  await changeJobs(context, ['removing', 'removed'], dead, (options) => queue.removeDeadLetters(options));
+  if (waiting + delayed > 0) {
+    context.printNotice('waiting or delayed jobs remain; to delete them, use quorate queue purge');
+  }
+}
+
 export async function purgeQueue(
-  { db, out, printNotice }: CommandContext,
+  context: CommandContext,
   name: string,
   { status }: PurgeOptions,
 ): Promise<void> {
-  const queue = db.queue(name);
+  const queue = context.db.queue(name);
   const restoresJobs = status !== 'dead' && (await hasSchedule(queue));
-  await printJobCount(out, 'purged', await queue.purge({ status }));
-  if (restoresJobs) printNotice(SCHEDULES_REMAIN);
+  const counts = await queue.counts();
+  const total = status === undefined ? counts.waiting + counts.delayed + counts.dead : counts[status];
+  await changeJobs(context, ['purging', 'purged'], total, (options) => queue.purge({ ...options, status }));
+  if (restoresJobs) context.printNotice(SCHEDULES_REMAIN);
+}
+
+async function changeJobs(
+  { out, progress }: CommandContext,
+  [label, done]: readonly [string, string],
+  total: number,
+  change: (options: JobBatchOptions) => Promise<number>,
+): Promise<void> {
+  using task = progress.start({ label, unit: 'jobs', total });
+  // More jobs can reach the status while the call runs.
+  const count = await change({ onProgress: (changed) => task.update(changed, Math.max(total, changed)) });
+  task.finish();
+  await printJobCount(out, done, count);
+}
+
+/** Explains why `remove` has rejected a job that exists. */
+function runningJobError({ id, holder, runningMs }: JobInfo): QuorateError {
+  if (holder === undefined) {
+    return new QuorateError('CONFLICT', `job ${id} was running, but its attempt has just ended; try again`);
+  }
+  const duration = runningMs === undefined ? '' : ` for ${formatDuration(runningMs)}`;
+  const message = `job ${id} cannot be removed: the worker "${holder.label}" has been running it${duration}`;
+  const hint = `pause the queue, and stop that worker or run quorate lease revoke ${shellQuote(String(holder.lease))}, which fails the attempts of all its jobs; then remove the job`;
+  return new QuorateError('CONFLICT', message, { details: { hint } });
 }
 
 /** Returns whether the queue has a schedule, or with `id`, a schedule whose next job that is. */
@@ -111,17 +153,15 @@ async function hasSchedule(queue: Queue, id?: string): Promise<boolean> {
   return false;
 }
 
-async function printJobCount(out: CommandContext['out'], done: string, count: number): Promise<void> {
+async function printPush(out: Output, { id, isDuplicate }: PushResult): Promise<void> {
+  const sentence = isDuplicate ? `added no job: job ${id} has the same deduplication ID` : `added job ${id}`;
+  await out.printOne({ json: { id, isDuplicate }, raw: id, cells: [sentence] });
+}
+
+async function printJobCount(out: Output, done: string, count: number): Promise<void> {
   await out.printOne({
     json: { [done]: count },
     raw: String(count),
     cells: [`${done} ${count} ${count === 1 ? 'job' : 'jobs'}`],
   });
-}
-
-function toRow(json: object, values: readonly (string | number | Uint8Array | undefined)[]): OutputRow {
-  const cells = values.map((each) =>
-    bytesToPrintableText(each instanceof Uint8Array ? each : Buffer.from(String(each ?? '-'))),
-  );
-  return { json, raw: cells.join('\t'), cells };
 }

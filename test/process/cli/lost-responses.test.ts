@@ -90,6 +90,10 @@ const CHANGING: Readonly<Record<string, Case>> = {
   lock: { args: 'job --timeout 10s -- true', givesUp: /failed to acquire/u },
   elect: { args: 'job --timeout 10s -- true', givesUp: /failed to acquire/u },
   unlock: { args: async ({ connect }) => `job ${(await (await connect()).lock('job')).token}` },
+  'queue push': { args: 'mails a' },
+  'queue pause': { args: 'mails' },
+  'queue resume': { given: ['queue pause mails'], args: 'mails' },
+  'queue run': { args: addSchedule },
   'queue retry': { args: addDeadJob },
   'queue remove': { args: addDeadJob },
   'queue purge': {
@@ -98,20 +102,15 @@ const CHANGING: Readonly<Record<string, Case>> = {
       return 'mails';
     },
   },
-  'queue unschedule': {
-    args: async ({ connect }) => {
-      await (await connect()).queue('mails').schedule('yearly', { cron: '@yearly' }, 'a');
-      return 'mails yearly';
-    },
-  },
+  'queue unschedule': { args: addSchedule },
 };
 
 /** The commands that only read, or that work on this machine's files and processes. */
 const NOT_CHANGING =
   `access can, access check, access export, access token list, certs, complete-words, completion, config print,
   context list, context remove, context set, context use, demo, doctor, export keys, fence list, get, history, inspect identity, inspect log,
-  inspect snapshot, inspect state, lease list, lease show, locks, member list, placement show, queue dead, queue list,
-  queue schedules, report, scan, session list, snapshot restore, snapshot verify, start, status, watch`.split(
+  inspect snapshot, inspect state, lease list, lease show, locks, member list, placement show, queue dead, queue jobs,
+  queue list, queue schedules, report, scan, session list, snapshot restore, snapshot verify, start, status, watch`.split(
     /,\s+/u,
   );
 
@@ -221,6 +220,11 @@ async function openSession({ connect, run }: Scene): Promise<string> {
 async function putWithoutResponse({ runLosing }: Scene): Promise<string> {
   const { err } = await runLosing('every', 'put a 1');
   return /quorate resolve (\S+)/u.exec(err)?.[1] ?? expect.unreachable(err);
+}
+
+async function addSchedule({ connect }: Scene): Promise<string> {
+  await (await connect()).queue('mails').schedule('yearly', { cron: '@yearly' }, 'a');
+  return 'mails yearly';
 }
 
 async function addDeadJob({ connect }: Scene): Promise<string> {

@@ -106,18 +106,33 @@ test('a lock is listed and freed, and a dead-letter job is listed and retried', 
   });
   expect((await quorate('queue remove mails all')).code).toBe(2);
   expect((await quorate('queue retry mails --all')).out).toBe('1\n');
-  expect((await quorate('queue list')).out).toBe('mails\t1\t0\t0\t0\n');
+  expect((await quorate('queue list')).out).toBe('mails\t1\t0\t0\t0\tactive\n');
   expect((await quorate(`queue retry mails ${id}`)).code).toBe(3);
   expect((await quorate('queue purge mails --status dead')).out).toBe('0\n');
   expect((await quorate('queue purge mails')).out).toBe('1\n');
 });
 
-test('queue remove deletes a waiting job, but not a running one', async () => {
+test('queue remove deletes a waiting job, and names the holder of a running one, as queue jobs does', async () => {
   const queue = db.queue('mails');
   await queue.push('running');
   const waiting = await queue.push('waiting');
-  const running = await queue.take();
-  expect((await quorate(`queue remove mails ${running.id}`)).code).toBe(3);
+  const running = await queue.take({ label: 'web-1', ttlMs: 600_000 });
+  store.clusterTimeMs += 90_000;
+  store.put('a write advances the time', '');
+  expect(await quorate(`queue remove mails ${running.id}`)).toMatchObject({
+    code: 4,
+    err: expect.stringMatching(
+      /worker "web-1" has been running it for 1 min 30 s.*quorate lease revoke \d+/su,
+    ),
+  });
+  expect((await quorate('queue remove mails 999')).code).toBe(3);
+  expect((await quorate('queue jobs mails')).out).toBe(
+    `${running.id}\trunning\t-\t0\tweb-1\t1 min 30 s\t-\trunning\n${waiting.id}\twaiting\t-\t0\t-\t-\t-\twaiting\n`,
+  );
+  expect(JSON.parse((await quorate('queue jobs mails --status running -o json')).out)).toMatchObject({
+    holder: { label: 'web-1', token: running.token, lease: expect.stringMatching(/^\d+$/u) },
+    runningMs: 90_000,
+  });
   expect((await quorate(`queue remove mails ${waiting.id}`)).out).toBe('1\n');
   expect(await queue.get(waiting.id)).toBeUndefined();
   await running.done();
@@ -146,7 +161,7 @@ test('queue schedules shows the next run, and that a removed job is missing unti
   await schedule();
   const { jobId } = JSON.parse((await quorate('queue schedules reports --output json')).out);
   expect((await quorate('queue schedules reports')).out).toMatch(
-    /^yearly\t0 0 1 1 \*\tAsia\/Tokyo\t\d{4}-12-31T15:00:00Z\tdelayed\n$/u,
+    /^yearly\t0 0 1 1 \*\tAsia\/Tokyo\t\d{4}-12-31T15:00:00Z\tdelayed\t-\t-\n$/u,
   );
   for (const command of [`queue remove reports ${jobId}`, 'queue purge reports']) {
     expect(await quorate(command)).toMatchObject({
@@ -154,13 +169,43 @@ test('queue schedules shows the next run, and that a removed job is missing unti
       err: expect.stringContaining('queue unschedule'),
     });
     expect((await quorate('queue schedules reports')).out).toBe(
-      'yearly\t0 0 1 1 *\tAsia/Tokyo\t-\tmissing\n',
+      'yearly\t0 0 1 1 *\tAsia/Tokyo\t-\tmissing\t-\t-\n',
     );
     await schedule();
   }
   expect((await quorate('queue unschedule reports yearly')).out).toBe('1\n');
   expect((await quorate('queue unschedule reports yearly')).code).toBe(3);
   expect((await quorate('queue list reports')).out).toBe('');
+});
+
+test('queue push adds a job with its options, and reports a duplicate', async () => {
+  const line = 'queue push mails - --type digest --delay 1h --dedup-id once --max-attempts 2 -o json';
+  const { id } = JSON.parse((await quorate(line, '{"to": "ada"}')).out);
+  expect(JSON.parse((await quorate(line, 'other')).out)).toEqual({ id, isDuplicate: true });
+  const job = await db.queue('mails').get(id);
+  expect([job?.entry.text(), job?.type, job?.startsInMs]).toEqual(['{"to": "ada"}', 'digest', 3_600_001]);
+  expect((await quorate('queue push mails -', '')).code).toBe(2);
+});
+
+test('queue pause and resume say whether they changed the queue, and warn of a queue without jobs', async () => {
+  await db.queue('mails').push('a');
+  expect(await quorate('queue pause mails')).toEqual({ code: 0, out: 'true\n', err: '' });
+  expect((await quorate('queue pause mails')).out).toBe('false\n');
+  expect((await quorate('queue list')).out).toBe('mails\t1\t0\t0\t0\tpaused\n');
+  expect((await quorate('queue resume mails')).out).toBe('true\n');
+  expect(await db.queue('mails').isPaused()).toBe(false);
+  expect((await quorate('queue pause mials')).err).toContain('check the name');
+});
+
+test('queue run starts a schedule, and queue schedules shows that its job is dead', async () => {
+  const queue = db.queue('reports');
+  await queue.schedule('yearly', { cron: '@yearly' }, 'a');
+  const id = (await quorate('queue run reports yearly')).out.trim();
+  await (await queue.take()).fail('no data', { retry: false });
+  expect((await quorate('queue schedules reports')).out).toMatch(
+    new RegExp(`Z\\tdead \\(job ${id}\\)\\n$`, 'u'),
+  );
+  expect((await quorate('queue run reports weekly')).code).toBe(3);
 });
 
 test('bench leaves the keys as they were', async () => {
@@ -258,7 +303,8 @@ describe('contexts', () => {
   ])('the flags "%s" and the variables %j give %s', async (line, env, expected) => {
     await quorate('context set a --endpoints a:1 --user al:secret');
     await quorate('context set b --endpoints b:1 --access-token -', 'token\n');
-    await quorate('context use a');
+    // `context use` rejects the QUORATE_ENDPOINTS that `quorate` sets.
+    expect(await runCli(['context', 'use', 'a'], fakeIo({ env: { HOME: home } }))).toBe(0);
     expect(await resolved(line, env)).toBe(expected);
   });
 
