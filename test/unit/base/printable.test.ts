@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 
-import { escapeJson, shellQuote } from '../../../src/base/printable.ts';
+import { escapeControlCharacters, escapeJson, shellQuote } from '../../../src/base/printable.ts';
 import { toJobWarning } from '../../../src/client/coordination/queue-reason.ts';
 import { rateLimitedWarnings } from '../../../src/client/requests/warnings.ts';
 import { errorWithHint, QuorateError } from '../../../src/wire/errors.ts';
@@ -48,6 +48,36 @@ test("a worker's warning escapes the error of a job, in its message and in its s
       ),
     },
   ]);
+});
+
+test.for([
+  '❤\uFE0F ❤\uFE0E 1\uFE0F\u20E3',
+  '👩\u200D👩\u200D👧 👩🏽\u200D💻 🏳\uFE0F\u200D🌈 🏃🏿\u200D♀\uFE0F\u200D➡\uFE0F',
+  '🏴\u{E0067}\u{E0062}\u{E0073}\u{E0063}\u{E0074}\u{E007F}',
+  'می\u200Cخواهم PDF\u200Cها ه\u200D.ش \u0600١٢',
+  'क्\u200Dष क्\u200Cष র\u200D্যাব അവന്\u200D ශ්\u200Dරී',
+  '葛\u{E0100}城 ᠠ\u180B',
+])('the invisible characters in %s are part of its spelling', (text) => {
+  expect(escapeControlCharacters(text)).toBe(text);
+  expect(shellQuote(text)).toBe(`'${text}'`);
+});
+
+test.for([
+  ['pay\u200Dpal pay\u200Cpal', String.raw`pay\u{200d}pal pay\u{200c}pal`],
+  ['a\uFE0F 1\uFE0F ❤\uFE0F\uFE0F', 'a\\u{fe0f} 1\\u{fe0f} ❤\uFE0F\\u{fe0f}'],
+  ['👩\u200D \u200D👩 😀\u{E0100}', String.raw`👩\u{200d} \u{200d}👩 😀\u{e0100}`],
+  ['🏴\u{E0068}\u{E0069}\u{E007F}', String.raw`🏴\u{e0068}\u{e0069}\u{e007f}`],
+  ['می\u200C\u200Cخ می\u200C', String.raw`می\u{200c}\u{200c}خ می\u{200c}`],
+  ['می\u202Eخ\u200F\u061Cخ', String.raw`می\u{202e}خ\u{200f}\u{061c}خ`],
+  ['a\u3164\u200B\u00ADb', String.raw`a\u{3164}\u{200b}\xadb`],
+] as const)('the stray invisible characters in %j are escaped', ([text, escaped]) => {
+  expect(escapeControlCharacters(text)).toBe(escaped);
+});
+
+test('a cut through an emoji leaves no stray joiner in a message', () => {
+  const { message } = new QuorateError('NOT_FOUND', `\u001b\u001b\u001b${'👩\u200D👧'.repeat(399)}..`);
+  expect(message).toContain('…');
+  expect(escapeControlCharacters(message)).toBe(message);
 });
 
 test('escaped JSON has the same value', () => {
