@@ -1,6 +1,7 @@
 /** The nodes of a demo cluster. */
 import { Writable } from 'node:stream';
 
+import { requestFailureKind } from '../../admin/failures.ts';
 import { isConnectedTo } from '../../admin/status.ts';
 import { systemClock } from '../../base/system-clock.ts';
 import { pollUntil } from '../../base/wait.ts';
@@ -13,6 +14,7 @@ import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { type Endpoint, formatEndpoint, parseEndpoint } from '../../wire/names/endpoints.ts';
 import { fetchClusterReport } from '../cluster/fetch-status.ts';
 import { initCluster } from '../cluster/init-cluster.ts';
+import { nodeClient } from '../cluster/node-client.ts';
 import { setPlacement } from '../placement/actions.ts';
 import { Output } from '../terminal/output.ts';
 import { type ExitStatus, NodeProcess } from './node-process.ts';
@@ -30,6 +32,7 @@ const INIT_TIMEOUT_MS = 60_000;
 const SETTLE_TIMEOUT_MS = 5_000;
 const RESTART_TIMEOUT_MS = 15_000;
 const POLL_INTERVAL_MS = 50;
+const SETTLING = { intervalMs: POLL_INTERVAL_MS, timeoutMs: SETTLE_TIMEOUT_MS };
 /**
  * A node that has not stopped within this time is killed. The time suffices to transfer leadership and shut
  * down.
@@ -43,6 +46,11 @@ interface DemoClusterOptions {
   readonly dir: string;
   readonly env: NodeJS.ProcessEnv;
   readonly onExit: (node: NodeProcess, death: ExitStatus) => void;
+}
+
+interface ProbeResult {
+  readonly leader: NodeProcess | undefined;
+  readonly responding: readonly NodeProcess[];
 }
 
 export class DemoCluster {
@@ -137,16 +145,11 @@ export class DemoCluster {
     for (const node of this.nodes) {
       node.isolateFrom(this.nodes.flatMap(({ id }) => (isAcross(node.id, id) ? id : [])));
     }
-    await this.#waitForReport(({ nodes }) =>
+    const isSettled = ({ nodes }: ClusterReport): boolean =>
       statusesOf(nodes).every((status) =>
         statusesOf(nodes).every(({ id }) => isConnectedTo(status, id) !== isAcross(status.id, id)),
-      ),
-    );
-  }
-
-  async #waitForReport(isSettled: (report: ClusterReport) => boolean): Promise<ClusterReport> {
-    const timing = { intervalMs: POLL_INTERVAL_MS, timeoutMs: SETTLE_TIMEOUT_MS };
-    return await pollUntil(systemClock, timing, () => this.#fetchReportOrEmpty(), isSettled);
+      );
+    await pollUntil(systemClock, SETTLING, () => this.#fetchReportOrEmpty(), isSettled);
   }
 
   async #fetchReportOrEmpty(): Promise<ClusterReport> {
@@ -155,11 +158,29 @@ export class DemoCluster {
 
   /** Returns the client address of the leader, or else of any node that responds. Null if none does. */
   async findConsoleNode(): Promise<Endpoint | null> {
-    const { leader, nodes } = await this.#fetchReportOrEmpty();
-    const statuses = statusesOf(nodes);
-    const running = this.nodes.filter(({ id, alive }) => alive && statuses.some((each) => each.id === id));
-    const node = running.find(({ id }) => id === leader) ?? running[0];
+    const { leader, responding } = await this.#probeNodes();
+    const node = leader ?? responding[0];
     return node === undefined ? null : parseEndpoint(node.client);
+  }
+
+  /** Asks each running node whether it leads. Unlike a status request, this works under any access rules. */
+  async #probeNodes(): Promise<ProbeResult> {
+    const client = nodeClient({ endpoints: this.url });
+    const probe = async (node: NodeProcess) => {
+      try {
+        await client.call('leads', {}, { node: node.client, timeoutMs: STATUS_TIMEOUT_MS });
+        return [{ node, isLeader: true }];
+      } catch (error) {
+        return QuorateError.is(error) && requestFailureKind(error) === null
+          ? [{ node, isLeader: false }]
+          : [];
+      }
+    };
+    const results = (await Promise.all(this.nodes.filter(({ alive }) => alive).map(probe))).flat();
+    const leaders = results.flatMap(({ node, isLeader }) => (isLeader ? node : []));
+    // A partitioned leader keeps its role until it notices the loss of its quorum.
+    const leader = leaders.find((node) => this.#canReachQuorum(node)) ?? leaders[0];
+    return { leader, responding: results.map(({ node }) => node) };
   }
 
   /** Records the newest membership. Call it before killing nodes, which may not have persisted it yet. */
@@ -183,13 +204,16 @@ export class DemoCluster {
 
   async #leader(): Promise<NodeProcess> {
     // Wait for an election in progress, so that a script does not depend on its timing.
-    const { leader } = await this.#waitForReport((report) => {
+    const isSettled = ({ leader }: ProbeResult): boolean => {
       const electable = this.nodes.filter((node) => this.#canReachQuorum(node));
-      return electable.length === 0 || electable.some(({ id }) => id === report.leader);
-    });
-    if (leader === null) throw new QuorateError('NO_QUORUM', 'the cluster currently has no leader');
-    const found = this.nodes.find((node) => node.id === leader);
-    if (found !== undefined) return found;
+      return electable.length === 0 || electable.some((node) => node === leader);
+    };
+    const { leader: own } = await pollUntil(systemClock, SETTLING, () => this.#probeNodes(), isSettled);
+    if (own !== undefined) return own;
+    const { leader } = await this.#fetchReportOrEmpty();
+    if (leader === null || this.nodes.some(({ id }) => id === leader)) {
+      throw new QuorateError('NO_QUORUM', 'the cluster currently has no leader');
+    }
     const hint = 'run transfer to make another node the leader';
     throw invalidArgumentError(`the leader ${leader} was not started by this demo`, hint);
   }
