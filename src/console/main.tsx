@@ -1,6 +1,6 @@
 /** The console's entry point: the login, the navigation, and the page that the address names. */
 import { type FunctionComponent, render, type VNode } from 'preact';
-import { useEffect, useReducer, useState } from 'preact/hooks';
+import { useContext, useEffect, useReducer, useRef, useState } from 'preact/hooks';
 
 import { summarizeHealth } from './data/health-summary.ts';
 import type { LoginCredentials } from './data/node-http-client.ts';
@@ -11,12 +11,13 @@ import { LeasesPage } from './pages/leases.tsx';
 import { LocksPage } from './pages/locks.tsx';
 import { LoginForm } from './pages/login.tsx';
 import { QueuesPage } from './pages/queues.tsx';
-import { FeedbackArea } from './parts/feedback.tsx';
+import { FeedbackArea, useFeedback } from './parts/feedback.tsx';
 import { SessionContext } from './parts/live.ts';
 import { OutageNotice } from './parts/outage-notice.tsx';
 import { EscapedName } from './parts/text.tsx';
-import { linkTo, type PageAddress, parseAddress } from './store/address.ts';
-import { type ConsoleSession, openSession } from './store/session.ts';
+import { discardQuestion, type UnsavedEdit, UnsavedEditContext } from './parts/unsaved-edit.tsx';
+import { findMalformedParameter, linkTo, type PageAddress, parseAddress } from './store/address.ts';
+import { type ConsoleSession, isLoginRejected, openSession } from './store/session.ts';
 import { StatusIcon } from './views/summary-view.tsx';
 
 const PAGES: readonly {
@@ -32,22 +33,48 @@ const PAGES: readonly {
   { path: 'clients', title: 'Clients', View: ClientsPage },
 ];
 
+/** `ended`: the cluster no longer accepts the login that the page had. */
+type LoginState = ConsoleSession | 'opening' | 'needsLogin' | 'ended';
+
 function Console(): VNode | null {
-  const [session, setSession] = useState<ConsoleSession | 'opening' | 'needsLogin'>('opening');
-  const logOut = (): void => setSession('needsLogin');
+  const [session, setSession] = useState<LoginState>('opening');
+  const unsaved = useRef<UnsavedEdit['current']>(null);
+  const lastUser = useRef<string | null>(null);
+  const end = (ended: ConsoleSession | null): void =>
+    setSession((current) => {
+      // A late response must not end the next login.
+      if (ended === null || current !== ended) return current;
+      return ended.permissions.user === null ? 'needsLogin' : 'ended';
+    });
   const logIn = async (login: LoginCredentials | null): Promise<boolean> => {
-    const opened = await openSession(login, logOut);
+    const opened: ConsoleSession | null = await openSession(login, () => end(opened));
     setSession(opened ?? 'needsLogin');
-    return opened !== null;
+    if (opened === null) return false;
+    // One user does not get to see the draft of another.
+    const user = opened.permissions.user ?? lastUser.current;
+    if (user !== (lastUser.current ?? user)) unsaved.current = null;
+    lastUser.current = user;
+    return true;
   };
-  useEffect(() => void logIn(null), []);
+  const logOut = (): void => {
+    unsaved.current = null;
+    setSession('needsLogin');
+  };
+  useEffect(() => {
+    addEventListener('beforeunload', (event) => {
+      if (unsaved.current !== null) event.preventDefault();
+    });
+    void logIn(null);
+  }, []);
   if (session === 'opening') return null;
-  if (session === 'needsLogin') return <LoginForm logIn={logIn} />;
+  if (typeof session === 'string') return <LoginForm logIn={logIn} hasEnded={session === 'ended'} />;
   return (
     <SessionContext.Provider value={session}>
-      <FeedbackArea>
-        <Frame session={session} logOut={logOut} />
-      </FeedbackArea>
+      <UnsavedEditContext.Provider value={unsaved}>
+        <FeedbackArea>
+          <Frame session={session} logOut={logOut} onEnded={() => end(session)} />
+        </FeedbackArea>
+      </UnsavedEditContext.Provider>
     </SessionContext.Provider>
   );
 }
@@ -55,15 +82,19 @@ function Console(): VNode | null {
 function Frame({
   session,
   logOut,
+  onEnded,
 }: {
   readonly session: ConsoleSession;
   readonly logOut: () => void;
+  readonly onEnded: () => void;
 }): VNode {
   const { db, health, login, permissions } = session;
+  const { ask } = useFeedback();
+  const unsaved = useContext(UnsavedEditContext);
   const [, redraw] = useReducer<number, void>((count) => count + 1, 0);
   const [hasService, setHasService] = useState(true);
   useEffect(() => {
-    const changed = (): void => redraw();
+    const changed = (): void => (isLoginRejected(session) ? onEnded() : redraw());
     const stopPolling = health.start(changed);
     const stopListening = db.onServiceChange(({ available }) => setHasService(available));
     addEventListener('hashchange', changed);
@@ -76,6 +107,7 @@ function Frame({
   }, [session]);
   const { page, params } = parseAddress(location.hash);
   const current = PAGES.find(({ path }) => path === page);
+  const malformed = findMalformedParameter(params);
   const { tone, headline } = summarizeHealth(health.cluster);
   const name = health.cluster.members.find(({ report }) => report !== null)?.report?.cluster ?? '';
   const title = `${page === '' ? headline : (current?.title ?? 'Not found')} · ${name || 'Quorate'}`;
@@ -107,7 +139,11 @@ function Frame({
             </span>
           )}
           {login !== null && (
-            <button type="button" class="log-out" onClick={logOut}>
+            <button
+              type="button"
+              class="log-out"
+              onClick={() => (unsaved.current === null ? logOut() : ask(discardQuestion(logOut)))}
+            >
               Log out
             </button>
           )}
@@ -115,7 +151,16 @@ function Frame({
       </header>
       <main>
         {!hasService && <OutageNotice showsHealth={page === ''} />}
-        {current === undefined ? <p class="empty">Page not found.</p> : <current.View params={params} />}
+        {current === undefined ? (
+          <p class="empty">Page not found.</p>
+        ) : malformed === null ? (
+          <current.View params={params} />
+        ) : (
+          <p class="empty">
+            Invalid address: <EscapedName text={malformed} />. Go to{' '}
+            <a href={linkTo(page)}>{current.title}</a>.
+          </p>
+        )}
       </main>
     </>
   );

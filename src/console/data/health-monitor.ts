@@ -68,7 +68,8 @@ export class HealthMonitor {
     if (address === undefined) return await relayed;
     const waited = sleep(globalTimers, RELAY_WAIT_MS).then(() => null);
     const early = await Promise.race([relayed, waited]);
-    if (early !== null && 'json' in early) return early;
+    // The members share their access rules.
+    if (early !== null && ('json' in early || early.failure === 'locked')) return early;
     const direct = this.#nodes.poll(address, name, params);
     const first = await Promise.race([relayed, direct]);
     if ('json' in first) return first;
@@ -80,10 +81,8 @@ export class HealthMonitor {
   #pollAll(): void {
     // Send no requests while the page is hidden, as in a background tab.
     if (document.hidden || this.#changed === null) return;
-    // Each request that the login may not make would be recorded in the audit log. The page is still drawn
-    // again, so that the times on it go on.
-    if (this.cluster.needsToken) return this.#changed();
-    const ids = [null, ...this.cluster.addresses.keys()].filter((id) => !this.#inFlight.has(id));
+    const others = this.cluster.needsToken ? [] : this.cluster.addresses.keys();
+    const ids = [null, ...others].filter((id) => !this.#inFlight.has(id));
     for (const id of ids) this.#inFlight.add(id);
     const polls = ids.map((id) => this.#pollNode(id).finally(() => this.#inFlight.delete(id)));
     // Draw the responses together: a new status beside one from the previous round would look like
@@ -95,6 +94,12 @@ export class HealthMonitor {
   /** `id` is null for the node that served the page. */
   async #pollNode(id: string | null): Promise<void> {
     const { cluster } = this;
+    // Each request that the login may not make would be recorded in the audit log. Any login may make this one,
+    // which fails when the login ends.
+    if (cluster.needsToken) {
+      await this.read(null, 'ages', { revisions: '0' });
+      return;
+    }
     const fromMs = Date.now();
     const response = await this.read(id, 'status', {});
     const period = { fromMs, untilMs: Date.now() };

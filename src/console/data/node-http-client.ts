@@ -8,6 +8,7 @@ import { CLIENT_SUBPROTOCOL, TLS_PROBE_TARGET } from '../../wire/http/handshake.
 import { isProxyError } from '../../wire/proxy-failures.ts';
 import type { PollFailure } from './cluster-tracker.ts';
 import type { RequestTimes } from './events-report.ts';
+import { nodeClock } from './node-clock.ts';
 
 export type PollResult<Name extends RouteName> =
   /** `via` is the address that has responded, or `ORIGIN_NODE`. */
@@ -70,6 +71,7 @@ export class NodeHttpClient {
 function createRequestSender(login: LoginCredentials | null): SendRequest {
   const authorization = login === null ? {} : { authorization: authorizationOf(login) };
   return async ({ node, method, target, headers, body, signal }) => {
+    const sentMs = Date.now();
     const response = await fetch(urlOf(node, target), {
       method,
       signal,
@@ -78,6 +80,7 @@ function createRequestSender(login: LoginCredentials | null): SendRequest {
       headers: { ...headers, ...authorization },
       body: body?.slice() ?? null,
     });
+    if (node === ORIGIN_NODE) nodeClock.adjust(response.headers.get('date'), sentMs);
     return { status: statusOf(response), body: piecesOf(response) };
   };
 }

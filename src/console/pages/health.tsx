@@ -10,6 +10,7 @@ import { type ClusterReport, statusesOf } from '../../health/report.ts';
 import { mergeEvents } from '../data/events.ts';
 import { summarizeHealth } from '../data/health-summary.ts';
 import { type LeaderPeriod, toLeaderPeriods } from '../data/leader-periods.ts';
+import { nodeClock } from '../data/node-clock.ts';
 import { useFeedback } from '../parts/feedback.tsx';
 import { useSession } from '../parts/live.ts';
 import { downloadValue } from '../parts/value.tsx';
@@ -81,7 +82,7 @@ export function HealthPage(): VNode {
         <Timeline timeline={timeline} periods={periods} now={now} />
         <section>
           <h2>Events</h2>
-          <EventList events={mergeEvents(history.events).slice(0, EVENTS_SHOWN)} now={now} />
+          <EventList events={mergeEvents(history.events).slice(0, EVENTS_SHOWN)} />
         </section>
       </div>
     </>
@@ -177,7 +178,7 @@ function BackupButton(): VNode {
       pieces.push(new Blob([piece.slice()]));
     }
     const backup = new Blob(pieces, { type: ROUTES.snapshot.response });
-    const name = `quorate-${new Date().toISOString().slice(0, 19).replaceAll(':', '')}Z.snapshot`;
+    const name = `quorate-${new Date(nodeClock.timeMs()).toISOString().slice(0, 19).replaceAll(':', '')}Z.snapshot`;
     downloadValue(backup, name);
     return `Downloaded ${name} (${formatSize(backup.size)}).`;
   };

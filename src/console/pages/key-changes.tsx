@@ -4,6 +4,9 @@
  */
 import type { VNode } from 'preact';
 
+import { hiddenRangesOf } from '../../client/arguments/internal-keys.ts';
+import { rangeBoundBytes } from '../../client/arguments/keys.ts';
+import { prefixRange } from '../../wire/keys/ranges.ts';
 import { formatCount } from '../data/format.ts';
 import { LoadingBoundary } from '../parts/feedback.tsx';
 import { useLiveQuery, useSession } from '../parts/live.ts';
@@ -17,14 +20,26 @@ export function KeyChanges({ params }: Pick<PageAddress, 'params'>): VNode {
   const { db } = useSession();
   const { prefix = '' } = params;
   const until = Number(params['until'] ?? 0);
+  const includeInternal = params['internal'] === 'true';
+  const toggleInternal = (): void => {
+    location.hash = linkTo('keys', { ...params, internal: includeInternal ? undefined : 'true' });
+  };
   const live = useLiveQuery(
-    (signal) => readRecentChanges(db, { prefix, until }, signal),
+    (signal) => readRecentChanges(db, { prefix, until, includeInternal }, signal),
     { watch: { prefix } },
-    [prefix, until],
+    [prefix, until, String(includeInternal)],
   );
   return (
     <>
-      <h2>Recent changes</h2>
+      <div class="row heading">
+        <h2>Recent changes</h2>
+        {hiddenRangesOf(prefixRange(rangeBoundBytes(prefix))).length > 0 && (
+          <label class="check">
+            <input type="checkbox" checked={includeInternal} onChange={toggleInternal} />
+            Show internal keys
+          </label>
+        )}
+      </div>
       <LoadingBoundary live={live} subject="key">
         {({ changes, from, hasOlder }) => (
           <>

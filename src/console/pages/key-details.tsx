@@ -100,8 +100,13 @@ export function KeyDetails({ name, params }: Props): VNode {
           }
           return (
             <p class="empty">
-              This key does not exist. See its <a href={link('history')}>history</a>, or{' '}
-              <a href={link('edit')}>create it</a>.
+              This key does not exist. See its <a href={link('history')}>history</a>
+              {permissions.mayWrite(name) && (
+                <>
+                  , or <a href={link('edit')}>create it</a>
+                </>
+              )}
+              .
             </p>
           );
         }}

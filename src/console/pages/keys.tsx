@@ -8,7 +8,7 @@ import { useLiveQuery, useSession } from '../parts/live.ts';
 import { Pager } from '../parts/table.tsx';
 import { EscapedName } from '../parts/text.tsx';
 import { linkTo, type PageAddress } from '../store/address.ts';
-import { listDirectory, MAX_SEARCHED_KEYS, searchKeys } from '../store/key-listing.ts';
+import { findDeletedKeys, listDirectory, MAX_SEARCHED_KEYS, searchKeys } from '../store/key-listing.ts';
 import { readOptions } from '../store/session.ts';
 import { KeyChanges } from './key-changes.tsx';
 import { KeyDetails } from './key-details.tsx';
@@ -55,7 +55,7 @@ export function KeysPage({ params }: Props): VNode {
         {tab === 'new' ? (
           <>
             <h2>New key</h2>
-            <KeyEditor name={prefix} entry={undefined} list={list} />
+            <KeyEditor name={undefined} entry={undefined} list={list} />
           </>
         ) : tab === 'changes' ? (
           <KeyChanges params={params} />
@@ -219,13 +219,19 @@ function Matches({ params }: Props): VNode {
   const { db } = useSession();
   const { prefix = '', q = '', from = '' } = params;
   const live = useLiveQuery(
-    (signal) => searchKeys(db, { prefix, from }, q, readOptions(db, signal)),
+    async (signal) => {
+      const [listing, deleted] = await Promise.all([
+        searchKeys(db, { prefix, from }, q, readOptions(db, signal)),
+        db.status().available ? findDeletedKeys(db, prefix, q, signal) : [],
+      ]);
+      return { ...listing, deleted };
+    },
     { watch: { prefix } },
     [prefix, from, q],
   );
   return (
     <LoadingBoundary live={live} subject="key">
-      {({ items, next }) => (
+      {({ items, next, deleted }) => (
         <>
           {items.length === 0 && (
             <p class="empty">
@@ -243,13 +249,13 @@ function Matches({ params }: Props): VNode {
             first={from === '' ? null : linkTo('keys', { prefix, q })}
             next={next && linkTo('keys', { prefix, q, from: next })}
           />
-          {!items.some(({ path }) => path === q) && (
-            <p class="pager">
-              <a href={linkTo('keys', { prefix, q, key: q, tab: 'history' })}>
-                View history of deleted key <EscapedName text={q} />
+          {deleted.map((key) => (
+            <p key={key} class="pager">
+              <a href={linkTo('keys', { prefix, q, key, tab: 'history' })}>
+                View history of deleted key <EscapedName text={key} />
               </a>
             </p>
-          )}
+          ))}
         </>
       )}
     </LoadingBoundary>

@@ -15,11 +15,7 @@ const PAGE_LEASES = 100;
 const KEYS_SHOWN = 100;
 
 export function LeasesPage({ params: { id, skip } }: Pick<PageAddress, 'params'>): VNode {
-  return id === undefined ? (
-    <AllLeases skip={Math.max(0, Math.floor(Number(skip)) || 0)} />
-  ) : (
-    <OneLease id={id} />
-  );
+  return id === undefined ? <AllLeases skip={Number(skip ?? 0)} /> : <OneLease id={id} />;
 }
 
 function AllLeases({ skip }: { readonly skip: number }): VNode {

@@ -7,7 +7,10 @@ import { ErrorMessage, useAction } from '../parts/feedback.tsx';
 /** `logIn` resolves with whether the node has accepted the login. */
 export function LoginForm({
   logIn,
+  hasEnded,
 }: {
+  /** Whether the cluster has stopped accepting the previous login. */
+  readonly hasEnded: boolean;
   readonly logIn: (login: LoginCredentials) => Promise<boolean>;
 }): VNode {
   const [user, setUser] = useState('');
@@ -27,6 +30,12 @@ export function LoginForm({
             <img src="console/icon.svg" alt="" width={28} height={28} />
             Log in to Quorate
           </h1>
+          {hasEnded && !isRejected && (
+            <p class="notice warn" role="alert">
+              Your login is no longer valid. Its credentials have expired or were revoked, or the access rules
+              have changed.
+            </p>
+          )}
           <label>
             User
             <input

@@ -9,7 +9,7 @@ import { LoadingBoundary, useFeedback } from '../parts/feedback.tsx';
 import { useLiveQuery, useSession } from '../parts/live.ts';
 import { OldestJobAge, queuePrefixOf } from '../parts/oldest-job.tsx';
 import { Pager, Table } from '../parts/table.tsx';
-import { EscapedName, escapeHiddenCharacters } from '../parts/text.tsx';
+import { EscapedLines, EscapedName, TextPreview } from '../parts/text.tsx';
 import { ValueView } from '../parts/value.tsx';
 import { linkTo, type PageAddress } from '../store/address.ts';
 import { takeFirstItems } from '../store/key-listing.ts';
@@ -144,13 +144,13 @@ function JobList({
               ...(items.some(({ type }) => type !== undefined) && {
                 Type: ({ type }: JobInfo) => <EscapedName text={type ?? '–'} />,
               }),
-              Value: ({ value }) => <EscapedName text={tryDecodeText(value) ?? '(binary)'} limit={100} />,
+              Value: ({ value }) => <TextPreview text={tryDecodeText(value) ?? '(binary)'} limit={100} />,
               ...(status === 'delayed' && {
                 'Starts in': ({ startsInMs = 0 }: JobInfo) => formatDuration(startsInMs),
               }),
               ...(items.some(({ attempts, error }) => attempts > 0 || error !== undefined) && {
                 Failures: ({ attempts }: JobInfo) => attempts,
-                'Last error': ({ error }: JobInfo) => <EscapedName text={error ?? '–'} />,
+                'Last error': ({ error }: JobInfo) => <TextPreview text={error ?? '–'} />,
               }),
               ...(METHODS[status].length > 0 && {
                 Action: (job: JobInfo) => <Actions queue={queue} job={job} />,
@@ -209,7 +209,7 @@ function Failure({ job: { failedAt, error, cause, stack } }: { readonly job: Job
       <Facts facts={{ Time: failedAt?.toLocaleString(), Error: error, Cause: cause }} />
       {stack !== undefined && (
         <pre class="value" tabindex={0} aria-label="Stack trace">
-          {escapeHiddenCharacters(stack)}
+          <EscapedLines text={stack} />
         </pre>
       )}
     </>
@@ -225,7 +225,7 @@ function Facts({ facts }: { readonly facts: Readonly<Record<string, string | und
             <div key={title}>
               <dt>{title}</dt>
               <dd>
-                <EscapedName text={text} limit={text.length} />
+                <EscapedLines text={text} />
               </dd>
             </div>
           ),

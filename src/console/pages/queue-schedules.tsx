@@ -1,7 +1,9 @@
 /** The schedules of one queue with their next runs. */
 import type { VNode } from 'preact';
 
+import { DRIFT_TOLERANCE_MS } from '../../client/coordination/queue-schedule.ts';
 import type { ScheduleInfo } from '../../client/exports.ts';
+import { nodeClock } from '../data/node-clock.ts';
 import { LoadingBoundary } from '../parts/feedback.tsx';
 import { useLiveQuery, useSession } from '../parts/live.ts';
 import { Table } from '../parts/table.tsx';
@@ -52,8 +54,16 @@ export function QueueSchedules({ queue }: { readonly queue: string }): VNode | n
   );
 }
 
-function NextRun({ status, nextRunAt }: ScheduleInfo): VNode {
-  const time = nextRunAt?.toLocaleString(undefined, { timeZoneName: 'short' });
+/** Returns the time of the pattern, unless the job is postponed. The SDK judges that by the browser's clock. */
+function nextRunOf({ dueAt, nextRunAt }: ScheduleInfo): Date | undefined {
+  if (dueAt === undefined || nextRunAt === undefined || nextRunAt.getTime() === dueAt.getTime()) return dueAt;
+  const startsAtMs = nodeClock.fromBrowserTime(nextRunAt.getTime());
+  return Math.abs(startsAtMs - dueAt.getTime()) > DRIFT_TOLERANCE_MS ? new Date(startsAtMs) : dueAt;
+}
+
+function NextRun(schedule: ScheduleInfo): VNode {
+  const { status } = schedule;
+  const time = nextRunOf(schedule)?.toLocaleString(undefined, { timeZoneName: 'short' });
   if (status === 'delayed') return <>{time}</>;
   const problem =
     status === 'waiting' ? `Waiting for a worker since ${time}` : 'None until a worker adds the next job';

@@ -78,21 +78,25 @@ interface Action {
   readonly isRunning: boolean;
   readonly error: unknown;
   /** Handles the submission of a form. */
-  readonly submit: (event: Event) => void;
+  readonly submit: (event: SubmitEvent) => void;
 }
 
-export function useAction(act: () => Promise<void>): Action {
+/** `act` gets the `value` of the button that has submitted the form. */
+export function useAction(act: (submitter: string) => Promise<void>): Action {
   const [state, setState] = useState<Omit<Action, 'submit'>>({ isRunning: false, error: undefined });
   const { tell } = useFeedback();
-  const submit = (event: Event): void => {
+  const isShown = useRef(true);
+  useLayoutEffect(() => () => void (isShown.current = false), []);
+  const submit = (event: SubmitEvent): void => {
     event.preventDefault();
     if (state.isRunning) return;
     // The report of an earlier success could be taken for that of this action.
     tell('');
     setState({ isRunning: true, error: undefined });
-    act().then(
+    act(event.submitter?.getAttribute('value') ?? '').then(
       () => setState({ isRunning: false, error: undefined }),
-      (error: unknown) => setState({ isRunning: false, error }),
+      // Leaving the form does not stop the action.
+      (error: unknown) => (isShown.current ? setState({ isRunning: false, error }) : tell(describe(error))),
     );
   };
   return { ...state, submit };
@@ -154,13 +158,7 @@ function Confirmation({
   const dialog = useRef<HTMLDialogElement>(null);
   const { tell } = useFeedback();
   const { submit, isRunning, error } = useAction(async () => {
-    try {
-      tell(await question.act());
-    } catch (failure) {
-      // Closing the dialog does not stop the action.
-      if (dialog.current?.open !== true) tell(describe(failure));
-      throw failure;
-    }
+    tell(await question.act());
     dialog.current?.close();
   });
   useLayoutEffect(() => dialog.current?.showModal(), []);

@@ -1,6 +1,7 @@
 import type { VNode } from 'preact';
 
 import { findConnectionProblem } from '../data/node-http-client.ts';
+import { isLoginRejected } from '../store/session.ts';
 import { useLiveQuery, useSession } from './live.ts';
 import { EscapedName } from './text.tsx';
 
@@ -9,10 +10,12 @@ import { EscapedName } from './text.tsx';
  * with `showsHealth` only a problem between the browser and the node is shown.
  */
 export function OutageNotice({ showsHealth }: { readonly showsHealth: boolean }): VNode | null {
-  const { db } = useSession();
+  const session = useSession();
   const { value: problem } = useLiveQuery(
     async () => {
-      const isConnected = db.status().endpoints.some(({ state }) => state === 'connected');
+      // The login form is about to appear.
+      if (isLoginRejected(session)) return undefined;
+      const isConnected = session.db.status().endpoints.some(({ state }) => state === 'connected');
       return isConnected ? null : await findConnectionProblem();
     },
     'poll',

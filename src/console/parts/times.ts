@@ -1,6 +1,7 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 
 import { formatDuration } from '../../base/format.ts';
+import { nodeClock } from '../data/node-clock.ts';
 import { useSession } from './live.ts';
 
 /**
@@ -27,7 +28,10 @@ export function useRevisionTimes(revisions: readonly number[]): readonly string[
           if (age === null) return [];
           const { minMs, maxMs } = age;
           return [
-            [revision, { atMs: Date.now() - (minMs + maxMs) / 2, spreadMs: (maxMs - minMs) / 2 }] as const,
+            [
+              revision,
+              { atMs: nodeClock.timeMs() - (minMs + maxMs) / 2, spreadMs: (maxMs - minMs) / 2 },
+            ] as const,
           ];
         });
         // A late response about other revisions must not remove the times that are shown now.
@@ -46,6 +50,6 @@ export function useRevisionTimes(revisions: readonly number[]): readonly string[
     const time = known.get(revision);
     if (time === undefined) return loadedList === list ? 'time unknown' : '…';
     const spread = time.spreadMs < 2_000 ? '' : ` ± ${formatDuration(time.spreadMs)}`;
-    return `about ${formatDuration(Date.now() - time.atMs)} ago, ${new Date(time.atMs).toLocaleString()}${spread}`;
+    return `about ${formatDuration(nodeClock.timeMs() - time.atMs)} ago, ${new Date(time.atMs).toLocaleString()}${spread}`;
   });
 }

@@ -4,8 +4,9 @@ import type { VNode } from 'preact';
 import { useMemo } from 'preact/hooks';
 
 import { formatSize } from '../../base/format.ts';
+import { lineEndNames } from '../store/drafts.ts';
 import { MAX_DISPLAY_CHARACTERS, toDisplayValue } from '../store/values.ts';
-import { escapeHiddenCharacters } from './text.tsx';
+import { cutBefore, escapeHiddenCharacters } from './text.tsx';
 
 /** The limits of a comparison: the characters of each value, the time, and the lines that are shown. */
 const DIFF = { characters: 2_000_000, timeoutMs: 200, lines: 400, lineCharacters: 1_000, context: 3 };
@@ -15,14 +16,20 @@ const JSON_TOKEN = /("(?:[^"\\\n]|\\.)*":?|-?\d[\d.e+-]*|true|false|null)/iu;
 
 export function ValueView({ bytes }: { readonly bytes: Uint8Array }): VNode {
   return useMemo(() => {
-    const { kind, text, isCut } = toDisplayValue(bytes);
+    const { kind, text: whole } = toDisplayValue(bytes);
+    const isCut = whole.length > MAX_DISPLAY_CHARACTERS;
+    const shown = whole.slice(0, cutBefore(whole, MAX_DISPLAY_CHARACTERS));
+    // Among other line ends, a carriage return stays marked.
+    const isCrlf = lineEndNames(shown).join() === 'CRLF';
+    const text = isCrlf ? shown.replaceAll('\r\n', '\n') : shown;
     return (
       <>
         <pre class={`value ${kind.toLowerCase()}`} tabindex={0} aria-label="Value">
           {kind === 'JSON' ? highlight(text) : escapeHiddenCharacters(text)}
         </pre>
         <p class="quiet">
-          {kind}, {formatSize(bytes.length)}
+          {kind}
+          {isCrlf && ' with CRLF line ends'}, {formatSize(bytes.length)}
           {isCut && `. Only the first ${MAX_DISPLAY_CHARACTERS.toLocaleString('en')} characters are shown`} ·{' '}
           <button
             type="button"
@@ -76,7 +83,9 @@ export function DiffView({
             <b>{SIGNS[kind]}</b>
             <span>
               {from > 0 && <mark>…</mark>}
-              {escapeHiddenCharacters(text.slice(from, from + DIFF.lineCharacters))}
+              {escapeHiddenCharacters(
+                text.slice(cutBefore(text, from), cutBefore(text, from + DIFF.lineCharacters)),
+              )}
               {text.length > from + DIFF.lineCharacters && <mark>…</mark>}
             </span>
           </div>

@@ -20,7 +20,33 @@ export function parseAddress(hash: string): PageAddress {
     query.matchAll(/(\w+)=([^&]*)/gu),
     ([, name = '', value = '']) => [name, unescapeBytes(value)] as const,
   );
-  return { page, params: Object.fromEntries(pairs) };
+  // As in `linkTo`, an empty parameter is a missing one.
+  return { page, params: Object.fromEntries(pairs.filter(([, value]) => value !== '')) };
+}
+
+const isWholeNumber = (text: string): boolean => /^\d{1,15}$/u.test(text);
+const isInt64 = (text: string): boolean =>
+  /^-?\d{1,19}$/u.test(text) && BigInt.asIntN(64, BigInt(text)) === BigInt(text);
+
+/** The parameters that pages convert themselves. The others are names, which the SDK checks. */
+const PARAMETER_FORMS = [
+  { name: 'id', form: 'a lease ID', accepts: isInt64 },
+  { name: 'skip', form: 'a whole number', accepts: isWholeNumber },
+  { name: 'until', form: 'a revision', accepts: isWholeNumber },
+  {
+    name: 'status',
+    form: 'waiting, delayed, running or dead',
+    accepts: (text: string) => /^(?:waiting|delayed|running|dead)$/u.test(text),
+  },
+];
+
+/** Returns what is wrong with the first malformed parameter; null if there is none. */
+export function findMalformedParameter(params: PageAddress['params']): string | null {
+  for (const { name, form, accepts } of PARAMETER_FORMS) {
+    const value = params[name];
+    if (value !== undefined && !accepts(value)) return `${name} must be ${form}, not ${value}`;
+  }
+  return null;
 }
 
 function escapeBytes(text: string): string {

@@ -88,6 +88,23 @@ export async function searchKeys(
   return { items, next: null };
 }
 
+/** Returns the deleted keys that `text` names, in full or after the prefix, while they have a history. */
+export async function findDeletedKeys(
+  db: Pick<Db, 'history'>,
+  prefix: string,
+  text: string,
+  signal: AbortSignal,
+): Promise<readonly string[]> {
+  const names = [...new Set([prefix + text, text])].filter((key) => key.startsWith(prefix));
+  // The search goes on without a history, for example if the text is too long for a key.
+  const histories = await Promise.allSettled(names.map((key) => db.history(key, { limit: 1, signal })));
+  return names.filter((_, at) => {
+    const history = histories[at];
+    const [latest] = history?.status === 'fulfilled' ? history.value.versions : [];
+    return latest !== undefined && latest.entry === undefined;
+  });
+}
+
 function endOf(prefix: string): Uint8Array {
   return prefixRange(rangeBoundBytes(prefix)).end ?? new Uint8Array();
 }

@@ -1,11 +1,24 @@
 /** Reads the latest changes below a prefix, by replaying revisions in a watch. */
+
+import { hiddenRangesOf, visibleSubranges } from '../../client/arguments/internal-keys.ts';
+import { rangeBoundBytes } from '../../client/arguments/keys.ts';
 import { type Db, QuorateError } from '../../client/exports.ts';
 import { DEFAULT_TIMEOUT_MS } from '../../wire/defaults.ts';
+import { prefixRange } from '../../wire/keys/ranges.ts';
+import type { KeyRange } from '../../wire/messages/client-protocol.ts';
 
 export interface RecentChange {
   readonly key: string;
   readonly type: 'Created' | 'Modified' | 'Deleted';
   readonly revision: number;
+}
+
+export interface RecentChangesQuery {
+  readonly prefix: string;
+  /** The last revision to look at; 0 means the current one. */
+  readonly until: number;
+  /** Whether a wide prefix covers the keys of locks and queues. */
+  readonly includeInternal: boolean;
 }
 
 export interface RecentChanges {
@@ -28,15 +41,18 @@ const MAX_CHANGES = 100;
 const PROGRESS_MS = 100;
 
 /**
- * `until` is the last revision to look at; 0 means the current one. Most revisions may belong to other keys,
- * so this goes back in growing steps, and takes a smaller one where a step has too many writes.
+ * Most revisions may belong to other keys, so this goes back in growing steps, and takes a smaller one where a
+ * step has too many writes.
  */
 export async function readRecentChanges(
   db: Db,
-  { prefix, until }: { readonly prefix: string; readonly until: number },
+  { prefix, until, includeInternal }: RecentChangesQuery,
   signal: AbortSignal,
 ): Promise<RecentChanges> {
   const { revision } = await db.getWithMetadata(prefix || '/', { signal });
+  const range = prefixRange(rangeBoundBytes(prefix));
+  // A single watch would receive the writes of a busy queue, and only then drop them.
+  const parts = visibleSubranges(range, includeInternal ? [] : hiddenRangesOf(range));
   const changes: RecentChange[] = [];
   let last = until > 0 ? Math.min(until, revision) : revision;
   let oldest = 1;
@@ -45,13 +61,13 @@ export async function readRecentChanges(
   for (let count = 0; count < MAX_REPLAYS && last >= oldest && changes.length < ENOUGH_CHANGES; count += 1) {
     const from = Math.max(oldest, last - step + 1);
     try {
-      const found = await replay(db, { prefix, from, last }, signal);
-      if (found === null) {
+      const found = await Promise.all(parts.map((part) => replay(db, { part, from, last }, signal)));
+      if (!found.every((each) => each !== null)) {
         // Halving from here on finds the end of those writes.
         step = last - from + 1;
         growth = 1 / 2;
       } else {
-        changes.push(...found);
+        changes.push(...found.flat().toSorted((a, b) => b.revision - a.revision));
         last = from - 1;
       }
       step = Math.max(REPLAYED_WRITES, Math.ceil(step * growth));
@@ -68,13 +84,13 @@ export async function readRecentChanges(
 /** Returns the newest changes of these revisions; null if they have more than `REPLAYED_WRITES` writes. */
 async function replay(
   db: Db,
-  { prefix, from, last }: { readonly prefix: string; readonly from: number; readonly last: number },
+  { part, from, last }: { readonly part: KeyRange; readonly from: number; readonly last: number },
   signal: AbortSignal,
 ): Promise<readonly RecentChange[] | null> {
   let changes: readonly RecentChange[] = [];
   const writes = new Set<number>();
   for await (const { revision, events } of db.watch(
-    { prefix, includeInternal: true },
+    { start: part.start, end: part.end ?? part.start, includeInternal: true },
     { from, progress: PROGRESS_MS, timeoutMs: DEFAULT_TIMEOUT_MS, signal },
   )) {
     if (revision > last) break;

@@ -42,6 +42,20 @@ export async function openSession(
   return { login, permissions, db, nodes, health: new HealthMonitor(nodes) };
 }
 
+/**
+ * Returns whether the nodes that the client reaches reject its login. If the node that served the page is
+ * down, no HTTP request shows that.
+ */
+export function isLoginRejected({ db, login, permissions }: ConsoleSession): boolean {
+  // A browser may present its certificate to the page's own node only.
+  if (login === null && permissions.user !== null) return false;
+  const { endpoints } = db.status();
+  return (
+    endpoints.some(({ failure }) => failure?.code === 'UNAUTHENTICATED') &&
+    !endpoints.some(({ state }) => state === 'connected')
+  );
+}
+
 function percentEncode(character: string): string {
   return `%${character.charCodeAt(0).toString(16)}`;
 }

@@ -1,14 +1,16 @@
-/** Turns the bytes of values into text for display and for editing. */
-import { encoder, tryDecodeUtf8 } from '../../wire/bytes/text-coders.ts';
+/** Turns the bytes of values into text for display. */
+import { tryDecodeUtf8 } from '../../wire/bytes/text-coders.ts';
 
 /** The characters of a value that are shown. The layout of more would make the page slow. */
 export const MAX_DISPLAY_CHARACTERS = 20_000;
+/** Enough characters beyond a limit to see that it was exceeded, and whether it splits a character. */
+const OVERHANG = 2;
 const HEX_ROW_BYTES = 16;
 
 export interface DisplayValue {
   readonly kind: 'JSON' | 'Text' | 'Binary';
+  /** It ends soon after the limit if the value is longer. */
   readonly text: string;
-  readonly isCut: boolean;
 }
 
 /** Returns null for bytes that are not UTF-8, or that contain a zero byte. */
@@ -20,7 +22,7 @@ export function toDisplayValue(bytes: Uint8Array, limit = MAX_DISPLAY_CHARACTERS
   const plain = tryDecodeText(bytes);
   const kind = plain === null ? 'Binary' : isJson(plain) ? 'JSON' : 'Text';
   const text = plain === null ? hexDump(bytes, limit) : kind === 'JSON' ? formatJson(plain, limit) : plain;
-  return { kind, text: text.slice(0, limit), isCut: text.length > limit };
+  return { kind, text: text.slice(0, limit + OVERHANG) };
 }
 
 /** Whether the text is a JSON object or array. */
@@ -63,29 +65,4 @@ function hexDump(bytes: Uint8Array, limit: number): string {
     text += `${at.toString(16).padStart(6, '0')}  ${digits.padEnd(3 * HEX_ROW_BYTES)} ${letters}\n`;
   }
   return text;
-}
-
-/** A value in the editor. A `file` is stored as it is, and cannot be typed in. */
-export type ValueDraft =
-  | { readonly format: 'text' | 'base64'; readonly text: string }
-  | { readonly format: 'file'; readonly bytes: Uint8Array };
-
-const MAX_TYPED_BYTES = 256 * 1_024;
-
-export function bytesToDraft(bytes: Uint8Array): ValueDraft {
-  if (bytes.length > MAX_TYPED_BYTES) return { format: 'file', bytes };
-  const text = tryDecodeText(bytes);
-  // A text area would turn each carriage return into a line feed.
-  if (text !== null && !text.includes('\r')) return { format: 'text', text };
-  return { format: 'base64', text: bytes.toBase64() };
-}
-
-export function draftToBytes(draft: ValueDraft): Uint8Array {
-  if (draft.format === 'file') return draft.bytes;
-  if (draft.format === 'text') return encoder.encode(draft.text);
-  try {
-    return Uint8Array.fromBase64(draft.text);
-  } catch (cause) {
-    throw new Error('the value is not valid Base64', { cause });
-  }
 }

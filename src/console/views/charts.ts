@@ -2,10 +2,12 @@
  * Charts of request rate, error rate and latency. Dragging over a chart zooms in, and a double click resets
  * the zoom.
  */
+
 import uPlot from 'uplot';
 
 import { formatDuration } from '../../base/format.ts';
 import { formatRate, roundUpToAxisLimit } from '../data/format.ts';
+import { nodeClock } from '../data/node-clock.ts';
 import type { TimelineData, TimeSpan } from './timeline-view.tsx';
 
 const HEIGHT = 130;
@@ -146,7 +148,7 @@ export class Charts {
     const { left, width } = chart.select;
     if (width === 0) return;
     const [from, to] = [left, left + width].map(
-      (position) => 1_000 * chart.posToVal(position, 'x') - performance.timeOrigin,
+      (position) => 1_000 * chart.posToVal(position, 'x') - nodeClock.timeMs(0),
     );
     for (const each of this.#allCharts) each.setSelect({ left: 0, top: 0, width: 0, height: 0 }, false);
     if (from !== undefined && to !== undefined) this.#setZoom({ from, to });
@@ -178,7 +180,7 @@ export class Charts {
 
 /** Converts a `performance.now()` time to seconds since 1970, the unit of the time axis. */
 function toEpochSeconds(at: number): number {
-  return (performance.timeOrigin + at) / 1_000;
+  return nodeClock.timeMs(at) / 1_000;
 }
 
 function formatClockTime(second: number): string {

@@ -10,6 +10,7 @@ import type { EventHistory } from '../data/event-history.ts';
 import type { ClusterEvent } from '../data/events.ts';
 import type { LeaderPeriod } from '../data/leader-periods.ts';
 import { toLoadSeries } from '../data/load-series.ts';
+import { nodeClock } from '../data/node-clock.ts';
 import type { PartitionPeriod } from '../data/partition-history.ts';
 
 const STEPS = 150;
@@ -137,19 +138,12 @@ function timelineBar(
   );
 }
 
-export function EventList({
-  events,
-  now,
-}: {
-  readonly events: readonly ClusterEvent[];
-  readonly now: number;
-}): VNode {
-  const clock = (at: number): string => new Date(Date.now() - (now - at)).toLocaleTimeString();
+export function EventList({ events }: { readonly events: readonly ClusterEvent[] }): VNode {
   return (
     <ol id="events" tabindex={0} aria-label="Events, newest first">
       {events.map(({ at, level, text }) => (
         <li class={level}>
-          <time>{clock(at)}</time>
+          <time>{new Date(nodeClock.timeMs(at)).toLocaleTimeString()}</time>
           <span>{text}</span>
         </li>
       ))}

@@ -1,6 +1,6 @@
 import path from 'node:path';
-import { type Browser, chromium, type Page } from 'playwright-core';
-import { expect } from 'vitest';
+import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core';
+import { expect, onTestFinished } from 'vitest';
 
 import { findProgram } from '../../support/engine/system-packages.ts';
 
@@ -26,6 +26,40 @@ export async function openBrowser(addresses: Readonly<Record<string, string>> = 
   const args =
     rules.length === 0 ? QUIET : [...QUIET, '--no-proxy-server', `--host-resolver-rules=${rules.join()}`];
   return await chromium.launch({ executablePath: findProgram('chromium') ?? 'chromium', args });
+}
+
+export const PHONE = { viewport: { width: 375, height: 720 } };
+
+/** Opens a page until the test ends. The test fails if the page throws, or breaks its content security policy. */
+export async function openPage(
+  browser: Browser,
+  url: string,
+  options: BrowserContextOptions = {},
+): Promise<Page> {
+  const page = await browser.newPage(options);
+  const complaints: string[] = [];
+  page.on('pageerror', ({ message }) => complaints.push(message));
+  page.on('console', (line) => {
+    if (line.type() === 'error' && !/Failed to load resource|WebSocket connection/u.test(line.text())) {
+      complaints.push(line.text());
+    }
+  });
+  onTestFinished(async () => {
+    await page.close();
+    expect(complaints).toEqual([]);
+  });
+  await page.goto(url);
+  return page;
+}
+
+export async function goTo(page: Page, view: string): Promise<void> {
+  await page.evaluate(`location.hash = ${JSON.stringify(`#/${view}`)}`);
+}
+
+export async function logIn(page: Page, user: string, password: string): Promise<void> {
+  await page.getByLabel('User').fill(user);
+  await page.getByLabel('Password').fill(password);
+  await page.keyboard.press('Enter');
 }
 
 /** Waits until the page shows the text. The page polls the nodes once a second. */

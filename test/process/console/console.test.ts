@@ -5,17 +5,16 @@
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import type { Browser, BrowserContextOptions, Page, Route } from 'playwright-core';
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 
 import { connect, type Db } from '../../../src/client/index.ts';
 import { planCluster } from '../../support/cluster.ts';
 import { Cluster } from '../../support/harness/cluster.ts';
 import { quorate } from '../cli/cli-process.ts';
-import { checkLayout, click, openBrowser, waitForText } from './browser.ts';
+import { checkLayout, click, openBrowser, openPage, PHONE, waitForText } from './browser.ts';
 
 const MANY_KEYS = 100_000;
 const KEYS_IN_TXN = 100;
-const PHONE = { viewport: { width: 375, height: 720 } };
 const CONFIG = '{"host":"db1.internal","pool":20,"id":9007199254740993,"tls":true}';
 
 let browser: Browser;
@@ -32,26 +31,12 @@ afterAll(async () => {
   await cluster.dispose();
 });
 
-/** Opens a view. The test fails if the page throws, or breaks its content security policy. */
-async function open(
+function open(
   view: string,
   options: BrowserContextOptions = {},
   node = cluster.nodes[0]?.client,
 ): Promise<Page> {
-  const page = await browser.newPage(options);
-  const complaints: string[] = [];
-  page.on('pageerror', ({ message }) => complaints.push(message));
-  page.on('console', (line) => {
-    if (line.type() === 'error' && !/Failed to load resource|WebSocket connection/u.test(line.text())) {
-      complaints.push(line.text());
-    }
-  });
-  onTestFinished(async () => {
-    await page.close();
-    expect(complaints).toEqual([]);
-  });
-  await page.goto(`http://${node}/#/${view}`);
-  return page;
+  return openPage(browser, `http://${node}/#/${view}`, options);
 }
 
 /** Presses Tab until the control with this text has the focus, and then Enter. */
@@ -96,7 +81,6 @@ test('an edit or a deletion does not overwrite a change that the user has not se
   await waitForText(page, 'Nothing was written');
   await checkLayout(page, 'conflict');
   await click(page, 'Overwrite with my value');
-  await click(page, 'Save');
   await waitForText(page, 'mine', '.value');
   expect((await db.get('draft'))?.remainingMs).toBeGreaterThan(0);
   await page.getByRole('link', { name: 'Edit' }).click();

@@ -14,7 +14,7 @@ import { parseEndpoint } from '../../../src/wire/names/endpoints.ts';
 import { NO_SPONTANEOUS_ELECTION, startCluster } from '../../support/cluster.ts';
 import { withFaults } from '../../support/faults/with-faults.ts';
 import { quorate } from '../cli/cli-process.ts';
-import { checkLayout, click, openBrowser, TOLERATES_ONE, waitForText } from './browser.ts';
+import { checkLayout, click, goTo, logIn, openBrowser, TOLERATES_ONE, waitForText } from './browser.ts';
 
 let browser: Browser;
 
@@ -37,10 +37,6 @@ async function tunnelTo(target: string): Promise<string> {
   onTestFinished(() => void server.close());
   const address = server.address();
   return `localhost:${typeof address === 'object' ? address?.port : ''}`;
-}
-
-async function goTo(page: Page, view: string): Promise<void> {
-  await page.evaluate(`location.hash = '#/${view}'`);
 }
 
 /**
@@ -189,9 +185,7 @@ test("without TLS, a password is not sent to a process that took over a stopped 
 
   const page = await newPage();
   await page.goto(`http://${home.client}/`);
-  await page.getByLabel('User').fill('root');
-  await page.getByLabel('Password').fill('secret-word');
-  await page.keyboard.press('Enter');
+  await logIn(page, 'root', 'secret-word');
   await waitForText(page, 'Degraded: 2 of 3 nodes available', '.headline');
   expect(credentials, 'sent by the console').toEqual([]);
 });

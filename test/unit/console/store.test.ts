@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 
 import { linkTo, parseAddress } from '../../../src/console/store/address.ts';
 import { LoginPermissions } from '../../../src/console/store/permissions.ts';
-import { bytesToDraft, draftToBytes, toDisplayValue } from '../../../src/console/store/values.ts';
+import { toDisplayValue } from '../../../src/console/store/values.ts';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
@@ -15,13 +15,6 @@ test('formatting JSON changes only white space', () => {
   expect(toDisplayValue(bytes(String.raw`{"2":1e400,"1":"\",{","1":[]}`)).text).toBe(
     '{\n  "2": 1e400,\n  "1": "\\",{",\n  "1": []\n}',
   );
-});
-
-test('a value that a text area would change is edited in Base64', () => {
-  for (const value of [bytes('a\r\nb'), Uint8Array.of(0xff)]) {
-    expect(bytesToDraft(value).format).toBe('base64');
-    expect(draftToBytes(bytesToDraft(value))).toEqual(value);
-  }
 });
 
 test.each([
