@@ -94,6 +94,11 @@ export const SDK_KEYS: readonly Call[] = [
     await timed(() => db.revert(key, revision));
     await assertValue(db, key, value);
   }),
+  sized('importKeys', ['read', 'read', 'read', 'put'], async ({ db, key, items, timed }) => {
+    const entries = items.map((item) => ({ key: item.key.slice(key.length + 1), value: item.value }));
+    await timed(() => db.namespace(`${key}/`).importKeys(entries, { prune: true }));
+    assert.equal(await db.count({ prefix: key }), items.length);
+  }),
   sized(
     'txn',
     ['put'],

@@ -32,6 +32,10 @@ export function hiddenRangesOf(range: KeyRange): readonly BoundedRange[] {
   return INTERNAL.filter((keys) => isInRange(keys.start, range) && !isInRange(range.start, keys));
 }
 
+export function isInternalKey(key: Bytes): boolean {
+  return isInAnyRange(key, INTERNAL);
+}
+
 export function isInRange(key: Bytes, { start, end }: KeyRange): boolean {
   if (end === null) return compareKeys(key, start) === 0;
   return compareKeys(key, start) >= 0 && (end.length === 0 || compareKeys(key, end) < 0);

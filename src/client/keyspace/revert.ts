@@ -47,18 +47,23 @@ export async function revert(
   const earlier = await readAt(keys, key, checkInteger('revision', revision, 1), limits);
   const now = await keys.getWithMetadata(key, limits());
   const ifRevision = now.entry?.modRevision ?? 0;
-  if (expected !== undefined && expected !== ifRevision) {
-    const state = ifRevision === 0 ? 'does not exist' : `exists with revision ${ifRevision}`;
-    const name = JSON.stringify(typeof key === 'string' ? key : keyText(key));
-    const message = `condition failed: the key ${name} must have revision ${expected}, but it ${state}`;
-    throw new QuorateError('CONFLICT', message, { details: { currentRevision: ifRevision } });
-  }
+  if (expected !== undefined) checkRevision(key, now.entry, expected);
   const terms = { ...limits(), ...('fence' in options && { fence: options.fence }), ifRevision };
   if (earlier === undefined) {
     return { type: 'delete', revision: (ifRevision === 0 ? now : await keys.delete(key, terms)).revision };
   }
   const lifetime = now.entry && (now.entry.lease === 0n ? { keepTtl: true } : { keepLease: true });
   return { type: 'put', revision: (await keys.put(key, earlier.value, { ...terms, ...lifetime })).revision };
+}
+
+/** Throws CONFLICT, as a write with `ifRevision: expected` would. */
+export function checkRevision(key: Key, entry: Entry | undefined, expected: number): void {
+  const currentRevision = entry?.modRevision ?? 0;
+  if (currentRevision === expected) return;
+  const state = currentRevision === 0 ? 'does not exist' : `exists with revision ${currentRevision}`;
+  const name = JSON.stringify(typeof key === 'string' ? key : keyText(key));
+  const message = `condition failed: the key ${name} must have revision ${expected}, but it ${state}`;
+  throw new QuorateError('CONFLICT', message, { details: { currentRevision } });
 }
 
 async function readAt(

@@ -36,6 +36,7 @@ const CALLS: Readonly<Record<string, (db: Db) => Promise<unknown>>> = {
   getWithMetadata: (db) => db.getWithMetadata('k'),
   history: (db) => db.history('k'),
   revert: (db) => db.revert('k', 2),
+  importKeys: (db) => db.importKeys([{ key: 'k', value: '2' }]),
   put: (db) => db.put('k', '2'),
   touch: (db) => db.touch('k', { ttlMs: 1_000 }),
   delete: (db) => db.delete('k'),
