@@ -64,7 +64,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   'src/testing':                    { uses: `admin client server transport wire ${HOST}`, packages: 'node:* testcontainers' },
   'src/cli':                        { uses: `admin client health kv migration restore server wire ${HOST}
                                              testing/in-process/tcp-proxy.ts transport/node-internals`,
-                                      packages: 'node:* @peculiar/asn1-schema @peculiar/asn1-x509 cli-progress commander pino shlex string-width valibot' },
+                                      packages: 'node:* @peculiar/asn1-schema @peculiar/asn1-x509 cli-progress commander csv-parse/* dotenv js-yaml pino shlex string-width valibot' },
   'test/simulator':                 { uses: SIMULATED, packages: 'node:*' },
   'test/simulator/command':         { uses: `cli ${SIMULATED}`, packages: 'node:* commander' },
 };

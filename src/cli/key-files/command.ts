@@ -4,6 +4,7 @@ import { type Command, Option } from 'commander';
 import { addDefaultCommand } from '../command/command-words.ts';
 import type { RunWithClient } from '../command/context.ts';
 import {
+  choiceParser,
   integerParser,
   overwriteFlag,
   parseDirectoryPath,
@@ -11,8 +12,10 @@ import {
   parseOutputPath,
   utf8Parser,
 } from '../command/flags.ts';
+import { fenceFlag } from '../fence/command.ts';
 import type { Io } from '../terminal/io.ts';
 import type { ExportFlags } from './export-keys.ts';
+import { KEY_FILE_FORMATS } from './formats/key-file.ts';
 import type { ImportFlags } from './import-keys.ts';
 
 export function addExportKeysCommand(parent: Command, run: RunWithClient): Command {
@@ -52,13 +55,32 @@ export function addImportKeysCommand(parent: Command, io: Io, run: RunWithClient
   return addDefaultCommand(parent, 'keys')
     .summary('Import keys from a file (default subcommand)')
     .description(
-      'Import keys written by quorate export. The entire input is validated first; nothing is written if it is ' +
-        'invalid or truncated. Keys are written in batches with new revisions, and other keys are unaffected. ' +
-        'TTLs start at import time. An interrupted import is safe to rerun.',
+      'Import keys from JSON, YAML, .env or CSV, or from an export of Quorate, Consul or etcd. The entire input is ' +
+        'validated first; nothing is written if it is invalid, ambiguous or truncated. Keys that already have their ' +
+        'value are not written again. Up to 4,032 changes that fit into one request are one revision. A larger ' +
+        'import says so, writes in batches, and is safe to rerun. TTLs start at import time.',
     )
     .argument('<FILE>', 'input file, or - for standard input', parseFilePath)
+    .option(
+      '--prefix <PREFIX>',
+      'put this before each key; of an export, import only the keys with this prefix',
+      utf8Parser('prefix'),
+    )
+    .option(
+      '--format <FORMAT>',
+      `${KEY_FILE_FORMATS.join(', ')}; default: from the extension, or else jsonl`,
+      choiceParser(...KEY_FILE_FORMATS),
+    )
+    .option(
+      '--depth <N>',
+      'make keys of N levels of JSON or YAML, and store deeper objects as JSON',
+      integerParser(1),
+    )
+    .option('--prune', 'delete the other keys with the prefix, except those with a lease or TTL')
     .option('--if-absent', 'skip existing keys')
-    .option('--dry-run', 'validate the input without importing it')
+    .option('--dry-run', 'list the keys that would be added, changed and deleted')
+    .addOption(fenceFlag())
+    .addHelpText('after', FORMATS_HELP)
     .addHelpText('after', IMPORT_EXAMPLES)
     .action(async (file: string, flags: ImportFlags, command: Command) => {
       const { importKeys } = await import('./import-keys.ts');
@@ -79,9 +101,19 @@ Examples:
   quorate export lost.jsonl --lost /var/lib/quorate/lost
   quorate --context staging export --prefix config/ | quorate --context prod import -`;
 
-const IMPORT_EXAMPLES = `
-Each line is {"key": K, "value": V}, with "remainingMs": N if the key expires. K and V are strings or {"b64": "…"}.
+const FORMATS_HELP = `
+Formats:
+  json, yaml  {"db": {"port": 5432}} is the key db/port. Numbers stay as written, a list is JSON, null is no key
+  env         NAME=VALUE on each line; variables are not expanded
+  csv         a header row with the columns key and value
+  jsonl       quorate export: {"key": K, "value": V} on each line, with "remainingMs": N if the key expires.
+              K and V are strings or {"b64": "…"}; any other V is stored as JSON
+  consul      consul kv export
+  etcd        etcdctl get --prefix -w json`;
 
+const IMPORT_EXAMPLES = `
 Examples:
+  quorate import config.yaml --prefix config/ --prune --dry-run
   quorate import config.jsonl
+  consul kv export config/ | quorate import - --format consul
   echo '{"key": "config/color", "value": "blue"}' | quorate import - --if-absent`;

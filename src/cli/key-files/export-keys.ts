@@ -6,7 +6,7 @@ import { invalidArgumentError } from '../../wire/errors.ts';
 import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import type { CommandContext } from '../command/context.ts';
 import { replaceFile } from '../terminal/replace-file.ts';
-import { classifyExport, FOOTER_LINE, formatHeaderLine, formatKeyLine } from './key-lines.ts';
+import { classifyExport, FOOTER_LINE, formatHeaderLine, formatKeyLine } from './formats/key-lines.ts';
 
 export interface ExportFlags {
   readonly prefix?: string;
@@ -19,7 +19,7 @@ export interface ExportFlags {
 const PIECE_LENGTH = 64 * 1024;
 
 export async function exportKeys(
-  { db, out, printNotice }: CommandContext,
+  { db, out, printNotice, progress }: CommandContext,
   file: string,
   flags: ExportFlags,
 ): Promise<void> {
@@ -33,11 +33,11 @@ export async function exportKeys(
   const remainingMsOf = lifetimeReader(db);
   async function* pieces(): AsyncGenerator<string> {
     revision = flags.revision ?? (await db.txn({ do: [] })).revision;
-    let piece = formatHeaderLine(revision);
-    for await (const entry of db.scan(
-      { prefix: flags.prefix ?? '', includeInternal: true },
-      { atRevision: revision },
-    )) {
+    let piece = formatHeaderLine(revision, flags.prefix ?? '');
+    const range = { prefix: flags.prefix ?? '', includeInternal: true };
+    // The current count is only an estimate, but a count at the revision would visit every key.
+    const task = { label: 'exporting', unit: 'keys', total: await db.count(range) };
+    for await (const entry of progress.track(db.scan(range, { atRevision: revision }), task)) {
       // These keys contain revisions and times of this cluster, which mean something else in another.
       if (parseWaitQueue(entry.key) !== null) {
         counts.coordination += 1;

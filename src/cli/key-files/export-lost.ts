@@ -31,7 +31,7 @@ import type { CommandContext } from '../command/context.ts';
 import { toPrintableJson } from '../terminal/bytes-to-text.ts';
 import { type OutputFile, replaceFile, requireReplaceable } from '../terminal/replace-file.ts';
 import type { ExportFlags } from './export-keys.ts';
-import { FOOTER_LINE } from './key-lines.ts';
+import { FOOTER_LINE } from './formats/key-lines.ts';
 import { findLostKeys } from './lost-keys.ts';
 
 /** `before` is missing if the change is not in the history. */
@@ -45,7 +45,7 @@ interface LostRevision {
 
 /** Writes the export. Then rejects with CORRUPT if the directory is corrupt. */
 export async function exportLostKeys(
-  { db, out, printNotice, interrupt }: CommandContext,
+  { db, out, printNotice, interrupt, progress }: CommandContext,
   file: string,
   { lost: dir, prefix = '', overwrite = false }: ExportFlags & { readonly lost: string },
 ): Promise<void> {
@@ -58,9 +58,11 @@ export async function exportLostKeys(
   await rejectParentDirectory(dir);
   // The client learns the id of the cluster with its first request.
   await db.txn({ do: [] });
+  using reading = progress.start({ label: 'reading the lost writes' });
   using state = await readLostState(dir, db.status().clusterId).catch((error: unknown) =>
     rethrowWithDirectoryHint(dir, error),
   );
+  reading.finish();
   const { clusterId, sharedRevision, revision, corruption } = state;
   const latin1Prefix = Buffer.from(prefix).toString('latin1');
   const isSelected = ({ text }: LostChange): boolean =>
@@ -68,6 +70,7 @@ export async function exportLostKeys(
   const counts = { exported: 0, ungrouped: 0 };
   async function* pieces(): AsyncGenerator<string> {
     yield `${toPrintableJson({ format: 'quorate-lost-1', clusterId, sharedRevision, revision, corruption })}\n`;
+    using task = progress.start({ label: 'exporting', unit: 'changes' });
     for await (const group of readLostRevisions(db, state)) {
       const changes = group.changes.filter(({ text }) => isExported(text));
       // A prefix selects whole revisions, so that the file never shows half of a transaction.
@@ -81,9 +84,11 @@ export async function exportLostKeys(
         interrupt?.throwIfAborted();
         yield separator + toPrintableJson(await describeChange(db, state, change));
         separator = ',';
+        task.advance();
       }
       yield ']}\n';
     }
+    task.finish();
     yield FOOTER_LINE;
   }
   if (file === '-') await out.writeAll(pieces());

@@ -1,4 +1,5 @@
 /** The actions of put, touch, get, delete, scan and increment. */
+import { expandAll } from '../../client/arguments/delete-ranges.ts';
 import type {
   Db,
   DeleteRange,
@@ -11,11 +12,14 @@ import type {
   ScanOptions,
   TouchOptions,
 } from '../../client/index.ts';
+import { checkRevision } from '../../client/keyspace/revert.ts';
 import { bytesToJson } from '../../wire/bytes/json-bytes.ts';
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
+import type { CommandContext } from '../command/context.ts';
 import { bytesToPrintableText, toPrintableText } from '../terminal/bytes-to-text.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
 import { rejectUnnamedInternalKeys } from './internal-keys.ts';
+import { KEY_CHANGE_COLUMNS, keyChangeRow } from './key-changes.ts';
 
 export interface PutFlags {
   readonly ifAbsent?: boolean;
@@ -83,15 +87,45 @@ export async function getKey(db: Db, out: Output, key: string, flags: ReadFlags)
 }
 
 export async function deleteKeys(
-  db: Db,
-  out: Output,
+  { db, out, progress }: CommandContext,
   target: string | DeleteRange,
   flags: { readonly ifRevision?: number; readonly fence?: LockToken },
 ): Promise<void> {
   if (typeof target !== 'string' && target.all !== true) rejectUnnamedInternalKeys(target);
+  // A delete is one request, so there is nothing to count.
+  using task = progress.start({ label: 'deleting' });
   const { deleted, revision } = await db.delete(target, flags);
+  task.finish();
   const sentence = `deleted ${deleted} ${deleted === 1 ? 'key' : 'keys'} (revision ${revision})`;
   await out.printOne({ json: { deleted, revision }, raw: String(deleted), cells: [sentence] });
+}
+
+export async function listKeysToDelete(
+  { db, out, printNotice, progress }: CommandContext,
+  target: string | DeleteRange,
+  ifRevision: number | undefined,
+): Promise<void> {
+  if (typeof target !== 'string' && target.all !== true) rejectUnnamedInternalKeys(target);
+  async function* rows(): AsyncGenerator<OutputRow> {
+    const entries =
+      typeof target === 'string'
+        ? await findKeyToDelete(db, target, ifRevision)
+        : db.scan(expandAll(target), { keysOnly: true });
+    for await (const { keyBytes } of progress.track(entries, { label: 'listing', unit: 'keys' })) {
+      yield keyChangeRow('delete', keyBytes);
+    }
+  }
+  printNotice(`dry run: ${await out.printMany(KEY_CHANGE_COLUMNS, rows())} to delete`);
+}
+
+async function findKeyToDelete(
+  db: Db,
+  key: string,
+  ifRevision: number | undefined,
+): Promise<readonly Entry[]> {
+  const entry = await db.get(key);
+  if (ifRevision !== undefined) checkRevision(key, entry, ifRevision);
+  return entry === undefined ? [] : [entry];
 }
 
 export async function incrementKey(

@@ -90,6 +90,7 @@ interface DeleteFlags {
   readonly prefix?: string;
   readonly ifRevision?: number;
   readonly all?: boolean;
+  readonly dryRun?: boolean;
   readonly fence?: LockToken;
 }
 
@@ -104,19 +105,21 @@ export function addDeleteCommand(parent: Command, run: RunWithClient): Command {
     .argument('[KEY]', '', utf8Parser('key'))
     .option('--prefix <PREFIX>', 'delete all keys with this prefix', utf8Parser('prefix'))
     .option('--all', 'delete all keys, except those of locks and queues')
+    .option('--dry-run', 'list the keys that would be deleted')
     .addOption(ifRevisionFlag())
     .addOption(fenceFlag())
     .addHelpText('after', DELETE_EXAMPLES)
     .action(async (key: string | undefined, flags: DeleteFlags, command: Command) => {
       const target = deleteTarget(key, flags);
       const { ifRevision, fence } = flags;
-      await run(command, async ({ db, out }) => {
-        const { deleteKeys } = await import('./actions.ts');
+      await run(command, async (context) => {
+        const { deleteKeys, listKeysToDelete } = await import('./actions.ts');
+        if (flags.dryRun === true) return await listKeysToDelete(context, target, ifRevision);
         const conditions = {
           ...(ifRevision !== undefined && { ifRevision }),
           ...(fence !== undefined && { fence }),
         };
-        await deleteKeys(db, out, target, conditions);
+        await deleteKeys(context, target, conditions);
       });
     });
 }
@@ -229,6 +232,7 @@ Examples:
 const DELETE_EXAMPLES = `
 Examples:
   quorate delete config/color
+  quorate delete --prefix jobs/ --dry-run
   quorate delete --prefix jobs/`;
 
 const SCAN_EXAMPLES = `

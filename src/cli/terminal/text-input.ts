@@ -6,7 +6,11 @@ import { buffer } from 'node:stream/consumers';
 import { decodeTextFile } from '../../wire/bytes/text-file.ts';
 import { trimFileValue } from '../../wire/bytes/trim-file-value.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
-import { rejectForeignDataDirectory, rejectWrongFileKind } from '../../wire/snapshots/file-kinds.ts';
+import {
+  type FileKindName,
+  rejectForeignDataDirectory,
+  rejectWrongFileKind,
+} from '../../wire/snapshots/file-kinds.ts';
 import { fileError } from './files.ts';
 import type { Io } from './io.ts';
 
@@ -31,7 +35,11 @@ export async function readTextBytes(file: string, what: string): Promise<Uint8Ar
  */
 export function parseText<Parsed>(
   bytes: Uint8Array,
-  { name, encodingHint = ENCODING_HINT }: { readonly name: string; readonly encodingHint?: string },
+  {
+    name,
+    encodingHint = ENCODING_HINT,
+    kind = [],
+  }: { readonly name: string; readonly encodingHint?: string; readonly kind?: readonly FileKindName[] },
   parse: (text: string) => Parsed,
 ): Parsed {
   try {
@@ -39,7 +47,7 @@ export function parseText<Parsed>(
     if (text !== null) return parse(text);
     throw invalidArgumentError(`${name} is not UTF-8`, encodingHint);
   } catch (error) {
-    rejectWrongFileKind(bytes, name, { code: 'INVALID_ARGUMENT' });
+    rejectWrongFileKind(bytes, name, { kind, code: 'INVALID_ARGUMENT' });
     throw error;
   }
 }

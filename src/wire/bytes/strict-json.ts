@@ -33,12 +33,19 @@ export class JsonError extends Error {
 }
 
 /** Throws a `JsonError`, which quotes nothing from the text but the name of a field. */
-export function parseStrictJson(
-  text: string,
-  revive: Reviver = (_name, value) => value,
-  onRepetition?: RepetitionHandler,
-): unknown {
-  return new JsonReader(text, revive, onRepetition).readAll();
+export function parseStrictJson(text: string, revive?: Reviver, onRepetition?: RepetitionHandler): unknown {
+  return new JsonReader(text, { revive, onRepetition }).readAll();
+}
+
+/** Like `parseStrictJson`, but returns each number as it is written, in a `JSON.rawJSON`. */
+export function parseJsonKeepingNumbers(text: string): unknown {
+  return new JsonReader(text, { keepsNumbers: true }).readAll();
+}
+
+interface ReaderOptions {
+  readonly revive?: Reviver | undefined;
+  readonly onRepetition?: RepetitionHandler | undefined;
+  readonly keepsNumbers?: boolean;
 }
 
 /** Names a field in an error. A name that is no word may be a secret in the wrong place. */
@@ -50,10 +57,15 @@ class JsonReader {
   readonly #text: string;
   readonly #revive: Reviver;
   readonly #onRepetition: RepetitionHandler | undefined;
+  readonly #keepsNumbers: boolean;
   readonly #names: string[] = [];
   #at = 0;
 
-  constructor(text: string, revive: Reviver, onRepetition: RepetitionHandler | undefined) {
+  constructor(
+    text: string,
+    { revive = (_name, value) => value, onRepetition, keepsNumbers = false }: ReaderOptions,
+  ) {
+    this.#keepsNumbers = keepsNumbers;
     this.#onRepetition = onRepetition;
     this.#text = text;
     this.#revive = revive;
@@ -135,7 +147,8 @@ class JsonReader {
     LITERAL.lastIndex = this.#at;
     const [source] = LITERAL.exec(this.#text) ?? [];
     if (source === undefined) throw this.#unexpected('a value, such as a string in double quotes');
-    const value: unknown = JSON.parse(source);
+    const value: unknown =
+      this.#keepsNumbers && /\d/u.test(source) ? JSON.rawJSON(source) : JSON.parse(source);
     if (typeof value === 'number' && isRounded(value, source)) {
       throw this.#error('the number has too many digits to be exact; write a 64-bit integer as a string');
     }

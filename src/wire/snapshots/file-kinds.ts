@@ -18,8 +18,7 @@ interface FileKind {
 
 const FROM_ETCD = 'start an empty cluster, and run quorate import etcd';
 const FROM_MEMBER = `stop etcd cleanly, ${FROM_ETCD} --from-snapshot DATA_DIR/member/snap/db`;
-const CONSUL_TO_KEYS = `jq -c '.[] | {key, value: {b64: .value}}'`;
-const FROM_CONSUL = `from a running Consul cluster: consul kv export | ${CONSUL_TO_KEYS} | quorate import -`;
+const FROM_CONSUL = 'from a running Consul cluster: consul kv export | quorate import - --format consul';
 const AS_LINES = 'write a line {"key": K, "value": V} for each key, and pass the file to quorate import';
 const FROM_REDIS = `Quorate cannot read Redis files. Read the strings from a running Redis (SCAN, GET), ${AS_LINES}`;
 
@@ -52,9 +51,7 @@ const KINDS = {
   etcdJson: {
     is: 'an etcd response with base64-encoded keys and values',
     begins: { text: /^\s*\{\s*"header"\s*:.*"kvs"/su },
-    hint:
-      `${FROM_ETCD} --from URL. To import only the unleased keys in this file: ` +
-      `jq -c '.kvs[] | select(.lease == null) | {key: {b64: .key}, value: {b64: (.value // "")}}' FILE | quorate import -`,
+    hint: `${FROM_ETCD} --from URL. To import only the unleased keys in this file: quorate import FILE --format etcd`,
   },
   etcdOutput: {
     is: 'etcd client output',
@@ -81,7 +78,7 @@ const KINDS = {
   consulExport: {
     is: 'a Consul export with base64-encoded values',
     begins: { text: /^\s*\[\s*\{\s*"key"\s*:\s*".*?",\s*"flags"/u },
-    hint: `convert it: ${CONSUL_TO_KEYS} FILE | quorate import -`,
+    hint: 'to import its keys, run quorate import FILE --format consul',
   },
   consulOutput: {
     is: 'Consul output with base64-encoded values',
@@ -128,21 +125,23 @@ const KINDS = {
   variables: {
     is: 'an environment file',
     begins: { text: /^(?:(?:#.*)?\r?\n)*(?:export )?[A-Za-z_][\w.]*=/u },
-    hint: `set QUORATE_… variables in the node environment. To import the variables as keys, ${AS_LINES}`,
+    hint: 'set QUORATE_… variables in the node environment. To import the variables as keys, run quorate import FILE --format env',
   },
 } satisfies Record<string, FileKind>;
 
+export type FileKindName = keyof typeof KINDS;
+
 interface Expectation {
-  /** The kind that the command reads. For such a file, the error of its parser says more. */
-  readonly kind?: 'backup' | 'etcdSnapshot' | 'keys';
+  /** The kinds that the command reads. For such a file, the error of its parser says more. */
+  readonly kind?: FileKindName | readonly FileKindName[];
   /** @default FORMAT_UNSUPPORTED */
   readonly code?: 'CONFIG_INVALID' | 'INVALID_ARGUMENT';
 }
 
 /** Throws an error that says what to do with the file, if `bytes` are the beginning of another known kind. */
-export function rejectWrongFileKind(bytes: Uint8Array, name: string, { kind, code }: Expectation): void {
+export function rejectWrongFileKind(bytes: Uint8Array, name: string, { kind = [], code }: Expectation): void {
   const found = kindOf(bytes.subarray(0, FILE_TYPE_DETECTION_BYTES));
-  if (found === undefined || (kind !== undefined && found === KINDS[kind])) return;
+  if (found === undefined || [kind].flat().some((each) => found === KINDS[each])) return;
   throw new QuorateError(code ?? 'FORMAT_UNSUPPORTED', `${name} is ${found.is}`, {
     details: { hint: found.hint },
   });

@@ -242,15 +242,6 @@ describe('export and import', () => {
     expect(err).toContain('keys skipped: 1');
   });
 
-  test.each([
-    ['import -', 'last'],
-    ['import - --if-absent', 'first'],
-  ])('of two lines with the same key, %s keeps the %s', async (line, kept) => {
-    const input = '{"key":"k","value":"first"}\n{"key":{"b64":"aw=="},"value":"last"}';
-    expect(await quorate(line, input)).toMatchObject({ code: 0, err: '' });
-    expect((await db.get('k'))?.text()).toBe(kept);
-  });
-
   test('a failed export leaves no file', async () => {
     expect((await quorate(`export ${path.join(home, 'f')} --revision 99 --timeout 1s`)).code).not.toBe(0);
     expect(await readdir(home)).toEqual([]);
@@ -268,9 +259,10 @@ describe('export and import', () => {
     ['unknown field "revision"', '{"revision":5,"changes":[{"key":"a","value":""}]}'],
     ['unknown field "current"', '{"key":"a","value":"","current":null}'],
     ['is truncated', '{"format":"quorate-keys-1"}\n{"key":"a","value":""}'],
-    ['exceeds the cluster limit', `{"key":"a","value":"${'x'.repeat(2 ** 21)}"}`],
+    ['line 101: value is too large', `{"key":"a","value":"${'x'.repeat(2 ** 21)}"}`],
   ])('an import that fails with "%s" writes nothing', async (message, last) => {
-    const { code, err } = await quorate('import -', '{"key":"good","value":""}\n'.repeat(100) + last);
+    const good = Array.from({ length: 100 }, (_, at) => `{"key":"good/${at}","value":""}\n`);
+    const { code, err } = await quorate('import -', good.join('') + last);
     expect(err).toContain(message);
     expect([code, store.revision]).toEqual([2, 1]);
   });

@@ -125,8 +125,8 @@ test.each([
 });
 
 test.each([
-  ['[\n\t{\n\t\t"key": "a",\n\t\t"flags": 0,\n\t\t"value": "Yg=="\n\t}\n]\n', '{b64: .value}'],
-  ['{"key":"a","flags":0,"value":"Yg=="}\n', '{b64: .value}'],
+  ['[\n\t{\n\t\t"key": "a",\n\t\t"flags": 0,\n\t\t"value": "Yg=="\n\t}\n]\n', '--format consul'],
+  ['{"key":"a","flags":0,"value":"Yg=="}\n', '--format consul'],
   ['[{"LockIndex":0,"Key":"a","Flags":0,"Value":"Yg=="}]', 'consul kv export'],
   ['{"key":"YQ==","create_revision":2,"mod_revision":2,"version":1,"value":"Yg=="}\n', '--from URL'],
   ['{"key":"YQ==","createRevision":"2","modRevision":"2","version":"1","value":"Yg=="}\n', '--from URL'],

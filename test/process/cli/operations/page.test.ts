@@ -243,6 +243,7 @@ async function makeRoom(operator: Operator): Promise<void> {
   expect(await operator.follow('A disk is full', { step: 2 }), 'one exported and deleted key').toBe('1\n1\n');
   expect(await site.type('cat app-cache-*.jsonl')).toContain('unneeded');
   await undoDeletion(operator);
+  await undoRelease(operator);
   await operator.follow('A disk is full', { step: 3 });
 }
 
@@ -261,6 +262,17 @@ async function undoDeletion(operator: Operator): Promise<void> {
   });
   expect(await site.type('quorate get app/other')).toBe('old');
   expect(await site.type('quorate get app/config')).toBe('new');
+}
+
+async function undoRelease(operator: Operator): Promise<void> {
+  const { site } = operator;
+  const before = await site.type('quorate scan app/');
+  const release = `echo '{"config": "bad", "added": 1}' | quorate import - --format json --prefix app/ --prune -o json`;
+  const { revision } = JSON.parse(await site.type(release));
+  const adapt = (code: string): string => code.replace('411', String(revision - 1));
+  expect(await operator.follow('Undo a release', { step: 0, adapt })).toContain('delete\tapp/added');
+  await operator.follow('Undo a release', { step: 1 });
+  expect(await site.type('quorate scan app/')).toBe(before);
 }
 
 async function changeCertificates(operator: Operator): Promise<void> {

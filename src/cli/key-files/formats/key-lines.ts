@@ -1,27 +1,29 @@
 /**
  * The format of a file of keys: one JSON object on each line.
  *
- *   {"format":"quorate-keys-1","revision":57}
+ *   {"format":"quorate-keys-1","revision":57,"prefix":""}
  *   {"key":"config/color","value":"blue"}
  *   {"key":"sessions/42","value":{"b64":"/w=="},"remainingMs":1800000}
  *   {"end":true}
  *
  * The last line shows that the export has finished, and is required after the first. A file that is written
- * by hand or by `scan -o json` has neither.
+ * by hand or by `scan -o json` has neither. Exports of version 0.3 have no `prefix`.
  */
 import { createReadStream } from 'node:fs';
 
-import { bytesToJson, fromBase64Json } from '../../wire/bytes/json-bytes.ts';
-import { JsonError, parseStrictJson } from '../../wire/bytes/strict-json.ts';
-import { decodeTextFile, encodingOf, type TextEncoding } from '../../wire/bytes/text-file.ts';
-import { MAX_TTL_MS } from '../../wire/defaults.ts';
-import { errorWithHint, invalidArgumentError, QuorateError, wrapError } from '../../wire/errors.ts';
-import { rejectWrongFileKind } from '../../wire/snapshots/file-kinds.ts';
-import { toPrintableJson } from '../terminal/bytes-to-text.ts';
-import { fileError, readFileHeader } from '../terminal/files.ts';
-import { ENCODING_HINT } from '../terminal/text-input.ts';
+import { bytesToJson, fromBase64Json } from '../../../wire/bytes/json-bytes.ts';
+import { JsonError, parseJsonKeepingNumbers } from '../../../wire/bytes/strict-json.ts';
+import { decodeTextFile, encodingOf, type TextEncoding } from '../../../wire/bytes/text-file.ts';
+import { MAX_TTL_MS } from '../../../wire/defaults.ts';
+import { errorWithHint, invalidArgumentError, QuorateError, wrapError } from '../../../wire/errors.ts';
+import { rejectWrongFileKind } from '../../../wire/snapshots/file-kinds.ts';
+import { toPrintableJson } from '../../terminal/bytes-to-text.ts';
+import { fileError, readFileHeader } from '../../terminal/files.ts';
+import { ENCODING_HINT } from '../../terminal/text-input.ts';
+import type { FileEntry, KeyFile } from './key-file.ts';
+import { isFields, toValueText } from './tree.ts';
 
-export interface KeyLine {
+interface KeyLine {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
   readonly remainingMs: number | undefined;
@@ -37,8 +39,8 @@ const LINE_BREAKS: Readonly<Record<TextEncoding, Uint8Array>> = {
   'utf-16be': Uint8Array.of(0, 0x0a),
 };
 const FORMAT_HINT =
-  'each line must be an object {"key": K, "value": V}, as written by jq -c. For etcd data, use quorate import etcd; ' +
-  'to store a whole file as one value, use quorate put KEY - <FILE';
+  'each line must be an object {"key": K, "value": V}, as written by jq -c. For another format, add --format json, ' +
+  'yaml, env, csv, consul or etcd; to store a whole file as one value, use quorate put KEY - <FILE';
 const KEY_FIELDS = new Set([
   'key',
   'value',
@@ -49,8 +51,8 @@ const KEY_FIELDS = new Set([
   'version',
 ]);
 
-export function formatHeaderLine(revision: number): string {
-  return `${JSON.stringify({ format: FORMAT, revision })}\n`;
+export function formatHeaderLine(revision: number, prefix: string): string {
+  return `${toPrintableJson({ format: FORMAT, revision, prefix })}\n`;
 }
 
 export function formatKeyLine({ key, value, remainingMs }: KeyLine): string {
@@ -62,18 +64,25 @@ export async function classifyExport(file: string): Promise<'has-keys' | 'no-key
   const head = await readFileHeader(file);
   const text = new TextDecoder(encodingOf(head)).decode(head).replaceAll(/\s/gu, '');
   if (!text.startsWith(`{"format":"${FORMAT}",`)) return 'no-export';
-  return text.slice(text.indexOf('}') + 1) === FOOTER_LINE.trim() ? 'no-keys' : 'has-keys';
+  const afterHeader = text.replace(/^\{(?:"(?:[^"\\]|\\.)*"|[^"}])*\}/u, '');
+  return afterHeader === FOOTER_LINE.trim() ? 'no-keys' : 'has-keys';
+}
+
+/** Returns the keys of a file, which is read a line at a time, and so may be larger than the memory. */
+export function openKeyLines(file: string, name: string): KeyFile {
+  const prefixes = new Set<string>();
+  return {
+    entries: () => readKeyLines(file, name, prefixes),
+    notices: [],
+    export: { prefixes, isPartial: false },
+  };
 }
 
 /**
- * Yields the keys of a file. Throws FORMAT_UNSUPPORTED, or INVALID_ARGUMENT with the number of a line that is
- * invalid or that `check` rejects.
+ * Yields the keys of a file, and adds the prefixes of its exports to `prefixes`. Throws FORMAT_UNSUPPORTED, or
+ * INVALID_ARGUMENT with the number of a line that is invalid.
  */
-export async function* readKeyLines(
-  file: string,
-  check: (line: KeyLine) => void,
-  name: string,
-): AsyncGenerator<KeyLine> {
+async function* readKeyLines(file: string, name: string, prefixes: Set<string>): AsyncGenerator<FileEntry> {
   const head = await readFileHeader(file);
   const encoding = encodingOf(head);
   let state: 'empty' | 'keys' | 'in-export' = 'empty';
@@ -87,15 +96,15 @@ export async function* readKeyLines(
       if ('format' in fields) {
         assertFormat(fields['format'], name);
         if (state === 'in-export') throw new Error('the preceding export is truncated');
+        if (typeof fields['prefix'] === 'string') prefixes.add(fields['prefix']);
         state = 'in-export';
       } else if (fields['end'] === true && !('key' in fields)) {
         if (state !== 'in-export') throw new Error('end marker without an export header');
         state = 'keys';
       } else {
-        const line = toKeyLine(fields);
-        check(line);
+        const entry = toEntry(fields, number);
         if (state === 'empty') state = 'keys';
-        yield line;
+        yield entry;
       }
     } catch (cause) {
       if (QuorateError.is(cause) && cause.code === 'FORMAT_UNSUPPORTED') throw cause;
@@ -160,10 +169,10 @@ function parseObject(bytes: Uint8Array, encoding: TextEncoding): Readonly<Record
   if (text === undefined) throw new Error(`invalid ${encoding.toUpperCase()}; ${ENCODING_HINT}`);
   if (text === '') return null;
   if (!text.startsWith('{')) throw new Error('expected a JSON object such as {"key": "a", "value": "b"}');
-  return Object(parseStrictJson(text));
+  return Object(parseJsonKeepingNumbers(text));
 }
 
-function toKeyLine(fields: Readonly<Record<string, unknown>>): KeyLine {
+function toEntry(fields: Readonly<Record<string, unknown>>, line: number): FileEntry {
   const unknown = Object.keys(fields).find((name) => !KEY_FIELDS.has(name));
   if (unknown !== undefined) {
     throw new Error(`unknown field "${unknown}"; expected key, value or remainingMs`);
@@ -173,23 +182,31 @@ function toKeyLine(fields: Readonly<Record<string, unknown>>): KeyLine {
   const { remainingMs, lease = '0' } = fields;
   if (lease !== '0') throw new Error('a lease cannot be imported; quorate export converts leases to TTLs');
   const key = toBytes('key', fields['key']);
-  const value = toBytes('value', fields['value']);
   if (key.length === 0) throw new Error('a key cannot be empty');
-  if (remainingMs === undefined) return { key, value, remainingMs };
-  if (
-    typeof remainingMs !== 'number' ||
-    !Number.isInteger(remainingMs) ||
-    remainingMs < 0 ||
-    remainingMs > MAX_TTL_MS
-  ) {
-    throw new Error(`remainingMs must be an integer from 0 to ${MAX_TTL_MS}`);
-  }
-  return { key, value, remainingMs: Math.max(remainingMs, 1) };
+  return {
+    key,
+    value: toValue(fields['value']),
+    ttlMs: remainingMs === undefined ? undefined : toTtlMs(remainingMs),
+    line,
+  };
 }
 
-function toBytes(field: string, json: unknown): Uint8Array {
-  if (typeof json === 'string' && !/\p{Surrogate}/u.test(json)) return Buffer.from(json);
-  const bytes = fromBase64Json(json);
+function toValue(json: unknown): string | Uint8Array {
+  // `jq` writes null for a field that does not exist.
+  if (json === undefined || json === null) throw new Error('value is missing or null');
+  return isFields(json) && 'b64' in json ? toBytes('value', json) : toValueText(json);
+}
+
+function toTtlMs(json: unknown): number {
+  const remainingMs = JSON.isRawJSON(json) ? Number(json.rawJSON) : Number.NaN;
+  if (Number.isInteger(remainingMs) && remainingMs >= 0 && remainingMs <= MAX_TTL_MS) {
+    return Math.max(remainingMs, 1);
+  }
+  throw new Error(`remainingMs must be an integer from 0 to ${MAX_TTL_MS}`);
+}
+
+function toBytes(field: string, json: unknown): string | Uint8Array {
+  const bytes = typeof json === 'string' ? json : fromBase64Json(json);
   if (bytes !== null) return bytes;
   throw new Error(`${field} must be a string, or {"b64": "…"} with valid base64`);
 }

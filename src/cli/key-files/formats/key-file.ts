@@ -1,0 +1,44 @@
+/** What `import` gets from a file of any format. */
+import { invalidArgumentError, type QuorateError } from '../../../wire/errors.ts';
+
+export const KEY_FILE_FORMATS = ['jsonl', 'json', 'yaml', 'env', 'csv', 'consul', 'etcd'] as const;
+export type KeyFileFormat = (typeof KEY_FILE_FORMATS)[number];
+
+export interface FileEntry {
+  readonly key: string | Uint8Array;
+  readonly value: string | Uint8Array;
+  readonly ttlMs?: number | undefined;
+  /** Missing if the format has no line for each key. */
+  readonly line?: number;
+}
+
+export interface KeyFile {
+  /** A function reads the file again each time it is called. */
+  readonly entries: readonly FileEntry[] | (() => AsyncIterable<FileEntry>);
+  /** What the user should know about the parts of the file that are left out. */
+  readonly notices: readonly string[];
+  /** Present for an export, whose keys already have their prefix. */
+  readonly export?: ExportScope;
+}
+
+/** Which keys an export contains. */
+export interface ExportScope {
+  /** The `--prefix` of each export in the file that names it. Complete once all entries have been read. */
+  readonly prefixes: ReadonlySet<string>;
+  /** Whether the export says that it lacks some of the keys that were asked for. */
+  readonly isPartial: boolean;
+}
+
+/** `problem` must not quote a value, which may be a secret. */
+export function lineError(line: number, problem: string, hint?: string): QuorateError {
+  return invalidArgumentError(`line ${line}: ${problem}`, hint);
+}
+
+const MAX_NAMED = 5;
+
+/** Returns a notice that counts `names` and lists the first few; none if there are no names. */
+export function noticeOf(subject: string, names: readonly string[]): readonly string[] {
+  if (names.length === 0) return [];
+  const listed = names.slice(0, MAX_NAMED).map((name) => JSON.stringify(name));
+  return [`${subject}: ${names.length} (${listed.join(', ')}${names.length > MAX_NAMED ? ', …' : ''})`];
+}
