@@ -63,6 +63,7 @@ export class Selection {
   /** Adds the place in the file to an error about an entry. Returns any other error as it is. */
   withPlace(error: unknown): unknown {
     if (this.#current === null || !QuorateError.is(error) || !ENTRY_ERRORS.has(error.code)) return error;
+    if (error.outcome !== 'not-applied') return error;
     const { key, line } = this.#current;
     if (line !== undefined) return lineError(line, error.message);
     const isNamed = error.code === 'DUPLICATE_KEY' || error.code === 'KEY_TOO_LARGE';

@@ -131,6 +131,21 @@ test('the size of a request limits a transaction', async () => {
   expect(await db.importKeys(numbered(3, `${third}y`))).toMatchObject({ atomic: false, added: ['k2'] });
 });
 
+test.each([2, 200])(
+  'the largest %i conditional puts that count as atomic fit into a request',
+  async (count) => {
+    const options = { ifAbsent: true, fence: await db.lock('deploy') };
+    const entriesOfSize = (bytes: number): ImportEntry[] => {
+      const value = new Uint8Array(bytes);
+      return numbered(count).map(({ key }) => ({ key, value, ttlMs: 2 ** 40 }));
+    };
+    let bytes = Math.floor((db.status().limits?.maxRequestBytes ?? 0) / count) - 100;
+    while (!(await db.importKeys(entriesOfSize(bytes), { ...options, dryRun: true })).atomic) bytes -= 8;
+    const revision = store.revision + 1;
+    expect(await db.importKeys(entriesOfSize(bytes), options)).toMatchObject({ atomic: true, revision });
+  },
+);
+
 test('a failure after the first batch has an unknown outcome, deletes nothing, and can be repeated', async () => {
   store.put('app/old', '1');
   const app = db.namespace('app/');

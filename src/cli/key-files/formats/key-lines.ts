@@ -40,7 +40,8 @@ const LINE_BREAKS: Readonly<Record<TextEncoding, Uint8Array>> = {
 };
 const FORMAT_HINT =
   'each line must be an object {"key": K, "value": V}, as written by jq -c. For another format, add --format json, ' +
-  'yaml, env, csv, consul or etcd; to store a whole file as one value, use quorate put KEY - <FILE';
+  'yaml, env, csv, consul or etcd. To migrate from etcd, use quorate import etcd; ' +
+  'to store a whole file as one value, use quorate put KEY - <FILE';
 const KEY_FIELDS = new Set([
   'key',
   'value',

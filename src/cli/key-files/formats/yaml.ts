@@ -10,7 +10,7 @@ import {
   YAMLException,
 } from 'js-yaml';
 
-import { invalidArgumentError } from '../../../wire/errors.ts';
+import { invalidArgumentError, type QuorateError } from '../../../wire/errors.ts';
 import { lineError } from './key-file.ts';
 import { toValueText } from './tree.ts';
 
@@ -55,14 +55,22 @@ export function parseYaml(text: string): unknown {
     if (others.length === 0) return document;
   } catch (error) {
     if (!(error instanceof YAMLException)) throw error;
-    // The message of the exception quotes the surrounding lines.
-    throw lineError(
-      (error.mark?.line ?? 0) + 1,
-      error.reason,
-      text.includes(NO_BREAK_SPACE) ? NO_BREAK_HINT : undefined,
-    );
+    throw toLineError(error, text);
   }
   throw invalidArgumentError('the file has several YAML documents', 'merge them, or import them one by one');
+}
+
+/** The message of the exception quotes the surrounding lines, and its reason an alias or tag, which may be a password. */
+function toLineError({ mark, reason }: YAMLException, text: string): QuorateError {
+  const line = (mark?.line ?? 0) + 1;
+  if (!/\b(?:alias|anchor|tag)\b/u.test(reason)) {
+    return lineError(line, reason, text.includes(NO_BREAK_SPACE) ? NO_BREAK_HINT : undefined);
+  }
+  return lineError(
+    line,
+    'an alias or tag is unknown or invalid',
+    'put a value that begins with *, & or ! in quotes',
+  );
 }
 
 function isName(node: unknown): boolean {
