@@ -1,6 +1,6 @@
 /**
  * The platform functions that the SDK needs: sockets, timers, a clock and random numbers.
- * `nodejs/platform.ts` supplies them for Node.js and `index.browser.ts` for browsers. Tests can supply their
+ * `nodejs/platform.ts` supplies them for Node.js and `browser-platform.ts` for browsers. Tests can supply their
  * own.
  */
 import type { ErrorCode } from '../../wire/errors.ts';
