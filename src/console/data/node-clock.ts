@@ -18,14 +18,9 @@ export class NodeClock {
     this.#aheadOfBrowserMs = Math.min(Math.max(this.#aheadOfBrowserMs, leastMs), mostMs);
   }
 
-  /** Converts a time by the browser's clock. */
-  fromBrowserTime(timeMs: number): number {
-    return timeMs + this.#aheadOfBrowserMs;
-  }
-
   /** Converts a `performance.now()` time to milliseconds since 1970. The default is the present. */
   timeMs(at = performance.now()): number {
-    return this.fromBrowserTime(Date.now() - (performance.now() - at));
+    return Date.now() + this.#aheadOfBrowserMs - Math.round(performance.now() - at);
   }
 }
 

@@ -2,7 +2,6 @@
 import type { VNode } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 
-import { parseQuantity } from '../../base/units.ts';
 import { type Entry, type PutOptions, QuorateError } from '../../client/exports.ts';
 import { ErrorMessage, useAction, useFeedback } from '../parts/feedback.tsx';
 import { useSession } from '../parts/live.ts';
@@ -12,6 +11,7 @@ import { DiffView } from '../parts/value.tsx';
 import { ValueField } from '../parts/value-field.tsx';
 import { linkTo, type PageAddress } from '../store/address.ts';
 import { bytesToDraft, draftToBytes } from '../store/drafts.ts';
+import { parseDuration } from '../store/durations.ts';
 
 interface EditorProps {
   /** The key; undefined if the user enters it. */
@@ -126,11 +126,10 @@ function Conflict({ base, entry }: Readonly<Record<'base' | 'entry', Entry | und
 
 /** An edit keeps the lease of the version that it replaces, and its expiry unless the user gives a new one. */
 function optionsFor(replaced: Entry | undefined, ttl: string): PutOptions {
-  const ttlMs = ttl === '' || ttl === '0' ? undefined : parseQuantity('duration', ttl);
-  if (Number.isNaN(ttlMs)) throw new Error(`invalid TTL "${ttl}": it must be a duration such as 30s or 7d`);
+  const ttlMs = parseDuration('TTL', ttl);
   if (replaced === undefined) return { ifAbsent: true, ttlMs };
   const ifRevision = replaced.modRevision;
   if (replaced.lease === 0n) return ttl === '' ? { ifRevision, keepTtl: true } : { ifRevision, ttlMs };
-  if (ttl !== '') throw new Error('the key has a lease, so it cannot have a TTL; clear that field');
+  if (ttlMs !== undefined) throw new Error('the key has a lease, so it cannot have a TTL; clear that field');
   return { ifRevision, keepLease: true };
 }

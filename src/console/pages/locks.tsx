@@ -5,6 +5,7 @@ import { formatDuration } from '../../base/format.ts';
 import type { Db } from '../../client/exports.ts';
 import { waitQueueNamePrefix } from '../../wire/keys/wait-queue-keys.ts';
 import { formatCount } from '../data/format.ts';
+import { ClientLabel } from '../parts/client-label.tsx';
 import { LoadingBoundary, useFeedback } from '../parts/feedback.tsx';
 import { useLiveQuery, useSession } from '../parts/live.ts';
 import { Pager, PrefixForm, Table } from '../parts/table.tsx';
@@ -134,10 +135,6 @@ function LocksOfKind({ kind, title, prefix, after }: KindProps): VNode {
       </LoadingBoundary>
     </section>
   );
-}
-
-function ClientLabel({ label }: { readonly label: string }): VNode {
-  return label === '' ? <em>an unnamed client</em> : <EscapedName text={label} limit={100} />;
 }
 
 function Waiters({ lock: { waiting, waitingCount } }: { readonly lock: Lock }): VNode {

@@ -3,8 +3,9 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 
 import { formatDuration } from '../../base/format.ts';
-import type { JobInfo, JobStatus } from '../../client/exports.ts';
+import type { JobHolder, JobInfo, JobStatus, QueueCounts } from '../../client/exports.ts';
 import { formatCount } from '../data/format.ts';
+import { ClientLabel } from '../parts/client-label.tsx';
 import { LoadingBoundary, useFeedback } from '../parts/feedback.tsx';
 import { useLiveQuery, useSession } from '../parts/live.ts';
 import { OldestJobAge, queuePrefixOf } from '../parts/oldest-job.tsx';
@@ -14,6 +15,7 @@ import { ValueView } from '../parts/value.tsx';
 import { linkTo, type PageAddress } from '../store/address.ts';
 import { takeFirstItems } from '../store/key-listing.ts';
 import { tryDecodeText } from '../store/values.ts';
+import { AddJobButton, type OfQueue, PauseButton, RetryAllButton } from './queue-actions.tsx';
 import { QueueSchedules } from './queue-schedules.tsx';
 
 const PAGE_JOBS = 30;
@@ -30,13 +32,11 @@ const ACTIONS = {
     verb: 'Retry',
     effect: 'The job will be requeued.',
     done: 'was requeued',
-    failure: 'is no longer dead',
   },
   remove: {
     verb: 'Remove',
     effect: 'The job will not run.',
     done: 'was removed',
-    failure: 'is running or no longer exists',
   },
 } as const;
 type Method = keyof typeof ACTIONS;
@@ -51,35 +51,58 @@ const METHODS: Readonly<Record<JobStatus, readonly Method[]>> = {
   dead: ['retry', 'remove'],
 };
 
-interface OfQueue {
-  readonly queue: string;
-}
-
 export function QueueJobs({ queue, params }: OfQueue & Pick<PageAddress, 'params'>): VNode {
+  const { db, permissions } = useSession();
   const { job, after } = params;
   const { status } = TABS.find((tab) => tab.status === params['status']) ?? TABS[0];
+  const { value: counts } = useLiveQuery((signal) => db.queue(queue).counts({ signal }), 'poll', [queue]);
+  const { value: isPaused } = useLiveQuery(
+    (signal) => db.queue(queue).isPaused({ signal }),
+    { watch: { prefix: `${queuePrefixOf(queue)}paused` } },
+    [queue],
+  );
+  const mayWrite = permissions.mayWrite(queuePrefixOf(queue));
+  const retriable = status === 'dead' && job === undefined ? (counts?.dead ?? 0) : 0;
   return (
     <>
       <JobForm queue={queue} />
       <section class="details">
-        <h2>
-          <a href={linkTo('queues')}>Queues</a> › <EscapedName text={queue} />
-        </h2>
-        <StatusTabs queue={queue} current={job === undefined ? status : null} />
+        <div class="row heading queue">
+          <h2>
+            <a href={linkTo('queues')}>Queues</a> › <EscapedName text={queue} />
+          </h2>
+          {mayWrite ? (
+            <span class="row">
+              {retriable > 0 && <RetryAllButton queue={queue} count={retriable} />}
+              <AddJobButton queue={queue} />
+              {isPaused !== undefined && <PauseButton queue={queue} method={isPaused ? 'resume' : 'pause'} />}
+            </span>
+          ) : (
+            <span class="state">Read only</span>
+          )}
+        </div>
+        {isPaused === true && (
+          <p class="notice warn">
+            <strong>This queue is paused.</strong> Workers get no jobs until it is resumed.
+          </p>
+        )}
+        <StatusTabs queue={queue} counts={counts} current={job === undefined ? status : null} />
         {job === undefined ? (
           <JobList queue={queue} status={status} after={after} />
         ) : (
           <JobDetails queue={queue} id={job} />
         )}
       </section>
-      {job === undefined && <QueueSchedules queue={queue} />}
+      {job === undefined && <QueueSchedules queue={queue} isPaused={isPaused === true} mayWrite={mayWrite} />}
     </>
   );
 }
 
-function StatusTabs({ queue, current }: OfQueue & { readonly current: JobStatus | null }): VNode {
-  const { db } = useSession();
-  const { value: counts } = useLiveQuery((signal) => db.queue(queue).counts({ signal }), 'poll', [queue]);
+function StatusTabs({
+  queue,
+  counts,
+  current,
+}: OfQueue & { readonly counts: QueueCounts | undefined; readonly current: JobStatus | null }): VNode {
   return (
     <nav class="tabs counted" aria-label="Jobs by status">
       {TABS.map(({ status, title }) => (
@@ -119,10 +142,8 @@ function JobList({
   const { db } = useSession();
   const live = useLiveQuery(
     (signal) => takeFirstItems(db.queue(queue).list({ status, after, signal }), PAGE_JOBS),
-    // The time until a delayed job starts changes without a write, and waiting jobs are under two prefixes.
-    status === 'delayed' || status === 'waiting'
-      ? 'poll'
-      : { watch: { prefix: `${queuePrefixOf(queue)}${status}/` } },
+    // The times of delayed and running jobs change without a write, and waiting jobs are under two prefixes.
+    status === 'dead' ? { watch: { prefix: `${queuePrefixOf(queue)}dead/` } } : 'poll',
     [queue, status, after ?? ''],
   );
   return (
@@ -147,6 +168,11 @@ function JobList({
               Value: ({ value }) => <TextPreview text={tryDecodeText(value) ?? '(binary)'} limit={100} />,
               ...(status === 'delayed' && {
                 'Starts in': ({ startsInMs = 0 }: JobInfo) => formatDuration(startsInMs),
+              }),
+              ...(status === 'running' && {
+                Holder: ({ holder }: JobInfo) => holder && <Holder holder={holder} />,
+                'Running for': ({ runningMs }: JobInfo) =>
+                  runningMs === undefined ? '–' : formatDuration(runningMs),
               }),
               ...(items.some(({ attempts, error }) => attempts > 0 || error !== undefined) && {
                 Failures: ({ attempts }: JobInfo) => attempts,
@@ -190,6 +216,8 @@ function JobDetails({ queue, id }: OfQueue & { readonly id: string }): VNode {
                 Type: job.type,
                 Schedule: job.schedule && `${job.schedule.name}, due ${job.schedule.dueAt.toLocaleString()}`,
                 'Starts in': job.startsInMs === undefined ? undefined : formatDuration(job.startsInMs),
+                Holder: job.holder && <Holder holder={job.holder} />,
+                'Running for': job.runningMs === undefined ? undefined : formatDuration(job.runningMs),
                 Failures: String(job.attempts),
               }}
             />
@@ -199,6 +227,15 @@ function JobDetails({ queue, id }: OfQueue & { readonly id: string }): VNode {
         )
       }
     </LoadingBoundary>
+  );
+}
+
+/** Links to the worker's lease, where the user can take its jobs away. */
+function Holder({ holder: { label, lease } }: { readonly holder: JobHolder }): VNode {
+  return (
+    <a href={linkTo('leases', { id: String(lease) })}>
+      <ClientLabel label={label} />
+    </a>
   );
 }
 
@@ -216,7 +253,7 @@ function Failure({ job: { failedAt, error, cause, stack } }: { readonly job: Job
   );
 }
 
-function Facts({ facts }: { readonly facts: Readonly<Record<string, string | undefined>> }): VNode {
+function Facts({ facts }: { readonly facts: Readonly<Record<string, string | VNode | undefined>> }): VNode {
   return (
     <dl class="facts">
       {Object.entries(facts).map(
@@ -224,9 +261,7 @@ function Facts({ facts }: { readonly facts: Readonly<Record<string, string | und
           text !== undefined && (
             <div key={title}>
               <dt>{title}</dt>
-              <dd>
-                <EscapedLines text={text} />
-              </dd>
+              <dd>{typeof text === 'string' ? <EscapedLines text={text} /> : text}</dd>
             </div>
           ),
       )}
@@ -239,7 +274,7 @@ function Actions({ queue, job }: OfQueue & { readonly job: JobInfo }): VNode | n
   const { db, permissions } = useSession();
   const { ask } = useFeedback();
   const offer = (method: Method): void => {
-    const { verb, effect, done, failure } = ACTIONS[method];
+    const { verb, effect, done } = ACTIONS[method];
     ask({
       title: `${verb} job ${id}?`,
       body: (
@@ -252,8 +287,8 @@ function Actions({ queue, job }: OfQueue & { readonly job: JobInfo }): VNode | n
       rejection: 'Go back',
       isDestructive: method !== 'retry',
       act: async () => {
-        if (!(await db.queue(queue)[method](id))) throw new Error(`the job ${failure}`);
-        return `Job ${id} ${done}.`;
+        if (await db.queue(queue)[method](id)) return `Job ${id} ${done}.`;
+        throw new Error(explainRejection(await db.queue(queue).get(id)));
       },
     });
   };
@@ -267,4 +302,12 @@ function Actions({ queue, job }: OfQueue & { readonly job: JobInfo }): VNode | n
       ))}
     </span>
   );
+}
+
+/** Says why a job could not be retried or removed, given its state after the attempt. */
+function explainRejection(job: JobInfo | undefined): string {
+  if (job === undefined) return 'the job no longer exists';
+  if (job.holder === undefined) return `the job has changed, and is now ${job.status}`;
+  const worker = job.holder.label === '' ? 'a worker' : job.holder.label;
+  return `the job is running on ${worker}; wait until the attempt ends, or stop that worker`;
 }

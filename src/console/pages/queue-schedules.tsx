@@ -1,21 +1,46 @@
-/** The schedules of one queue with their next runs. */
+/** The schedules of one queue with their next and last runs. */
 import type { VNode } from 'preact';
 
-import { DRIFT_TOLERANCE_MS } from '../../client/coordination/queue-schedule.ts';
-import type { ScheduleInfo } from '../../client/exports.ts';
-import { nodeClock } from '../data/node-clock.ts';
-import { LoadingBoundary } from '../parts/feedback.tsx';
+import type { LastRun, ScheduleInfo } from '../../client/exports.ts';
+import { LoadingBoundary, useFeedback } from '../parts/feedback.tsx';
 import { useLiveQuery, useSession } from '../parts/live.ts';
 import { Table } from '../parts/table.tsx';
-import { EscapedName } from '../parts/text.tsx';
+import { EscapedName, TextPreview } from '../parts/text.tsx';
 import { linkTo } from '../store/address.ts';
 import { takeFirstItems } from '../store/key-listing.ts';
+import type { OfQueue } from './queue-actions.tsx';
 
 const MAX_SCHEDULES = 50;
+const RUN_STATUSES = {
+  running: { title: 'Running', tone: '', hasJob: true },
+  retrying: { title: 'Retrying', tone: 'warn', hasJob: true },
+  done: { title: 'Done', tone: '', hasJob: false },
+  dead: { title: 'Dead-letter', tone: 'bad', hasJob: true },
+  removed: { title: 'Removed', tone: 'warn', hasJob: false },
+} as const;
+
+type Props = OfQueue & Readonly<Record<'isPaused' | 'mayWrite', boolean>>;
 
 /** Shows nothing for a queue without schedules. */
-export function QueueSchedules({ queue }: { readonly queue: string }): VNode | null {
+export function QueueSchedules({ queue, isPaused, mayWrite }: Props): VNode | null {
   const { db } = useSession();
+  const { ask } = useFeedback();
+  const runNow = (name: string): void =>
+    ask({
+      title: (
+        <>
+          Run <EscapedName text={name} /> now?
+        </>
+      ),
+      body: (
+        <p>
+          This adds a job, and does not change the next run.
+          {isPaused && ' The job will wait until the queue is resumed.'}
+        </p>
+      ),
+      verb: 'Run now',
+      act: async () => `Job ${(await db.queue(queue).runSchedule(name)).id} was added.`,
+    });
   const live = useLiveQuery(
     (signal) => takeFirstItems(db.queue(queue).schedules({ signal }), MAX_SCHEDULES),
     'poll',
@@ -37,9 +62,18 @@ export function QueueSchedules({ queue }: { readonly queue: string }): VNode | n
                 Name: ({ name }) => <EscapedName text={name} />,
                 Pattern: ({ cron }) => <EscapedName text={cron} />,
                 'Time zone': ({ timezone }) => <EscapedName text={timezone} />,
-                'Next run (local time)': (schedule) => <NextRun {...schedule} />,
-                Job: ({ jobId: job }) =>
+                'Next run (local time)': (schedule) => <NextRun schedule={schedule} isPaused={isPaused} />,
+                'Next job': ({ jobId: job }) =>
                   job === undefined ? '–' : <a href={linkTo('queues', { queue, job })}>{job}</a>,
+                'Last run': ({ lastRun }) =>
+                  lastRun === undefined ? '–' : <LastRunView queue={queue} run={lastRun} />,
+                ...(mayWrite && {
+                  Action: ({ name }: ScheduleInfo) => (
+                    <button type="button" onClick={() => runNow(name)}>
+                      Run now
+                    </button>
+                  ),
+                }),
               }}
             />
             {more && (
@@ -54,18 +88,45 @@ export function QueueSchedules({ queue }: { readonly queue: string }): VNode | n
   );
 }
 
-/** Returns the time of the pattern, unless the job is postponed. The SDK judges that by the browser's clock. */
-function nextRunOf({ dueAt, nextRunAt }: ScheduleInfo): Date | undefined {
-  if (dueAt === undefined || nextRunAt === undefined || nextRunAt.getTime() === dueAt.getTime()) return dueAt;
-  const startsAtMs = nodeClock.fromBrowserTime(nextRunAt.getTime());
-  return Math.abs(startsAtMs - dueAt.getTime()) > DRIFT_TOLERANCE_MS ? new Date(startsAtMs) : dueAt;
-}
-
-function NextRun(schedule: ScheduleInfo): VNode {
-  const { status } = schedule;
-  const time = nextRunOf(schedule)?.toLocaleString(undefined, { timeZoneName: 'short' });
+function NextRun({
+  schedule,
+  isPaused,
+}: {
+  readonly schedule: ScheduleInfo;
+  readonly isPaused: boolean;
+}): VNode {
+  const { status, nextRunAt } = schedule;
+  const time = nextRunAt && formatTime(nextRunAt);
   if (status === 'delayed') return <>{time}</>;
   const problem =
-    status === 'waiting' ? `Waiting for a worker since ${time}` : 'None until a worker adds the next job';
+    status === 'waiting'
+      ? `Waiting for ${isPaused ? 'the queue to resume' : 'a worker'} since ${time}`
+      : 'None until a worker adds the next job';
   return <span class="state warn">{problem}</span>;
+}
+
+function LastRunView({ queue, run }: OfQueue & { readonly run: LastRun }): VNode {
+  const { jobId: job, dueAt, status, error } = run;
+  const { title, tone, hasJob } = RUN_STATUSES[status];
+  return (
+    <>
+      {hasJob ? (
+        <a class={`state ${tone}`} href={linkTo('queues', { queue, job })}>
+          {title} ›
+        </a>
+      ) : (
+        <span class={`state ${tone}`}>{title}</span>
+      )}{' '}
+      {formatTime(dueAt)}
+      {error !== undefined && (
+        <div class="quiet">
+          <TextPreview text={error} limit={100} />
+        </div>
+      )}
+    </>
+  );
+}
+
+function formatTime(time: Date): string {
+  return time.toLocaleString(undefined, { timeZoneName: 'short' });
 }

@@ -39,12 +39,15 @@ function QueueList({ params }: Pick<PageAddress, 'params'>): VNode {
                 idOf={({ name }) => name}
                 empty="No queues with jobs."
                 columns={{
-                  Name: ({ name }) => (
-                    <strong>
-                      <a href={linkTo('queues', { queue: name })}>
-                        <EscapedName text={name} />
-                      </a>
-                    </strong>
+                  Name: ({ name, isPaused }) => (
+                    <>
+                      <strong>
+                        <a href={linkTo('queues', { queue: name })}>
+                          <EscapedName text={name} />
+                        </a>
+                      </strong>{' '}
+                      {isPaused && <span class="state warn">Paused</span>}
+                    </>
                   ),
                   Waiting: ({ waiting }) => formatCount(waiting),
                   'Oldest job age': ({ name, waiting }) =>

@@ -3,6 +3,7 @@ import { type ComponentChildren, createContext, type VNode } from 'preact';
 import { useContext, useLayoutEffect, useRef, useState } from 'preact/hooks';
 
 import { QuorateError } from '../../client/exports.ts';
+import { formatCount } from '../data/format.ts';
 import type { ListingKind } from '../store/permissions.ts';
 import { type LiveQueryResult, useSession } from './live.ts';
 import { EscapedName } from './text.tsx';
@@ -21,7 +22,7 @@ function describe(error: unknown): string {
   if (!QuorateError.is(error)) return `Request failed: ${message}`;
   if (error.outcome === 'unknown') return `Outcome unknown: ${message}`;
   if (error.code === 'CONFLICT') {
-    return 'Write conflict: another client modified or created the key. Nothing was written.';
+    return 'Write conflict: the key was modified, created or deleted meanwhile. Nothing was written.';
   }
   if (error.code === 'PERMISSION_DENIED') return `Permission denied: ${message}`;
   return `Request failed: ${message}`;
@@ -111,7 +112,12 @@ export interface ConfirmationRequest {
   readonly rejection?: string;
   readonly isDestructive?: boolean;
   /** Resolves with the sentence that reports the success. */
-  readonly act: () => Promise<string>;
+  readonly act: (showProgress: (progress: Progress) => void) => Promise<string>;
+}
+
+interface Progress {
+  readonly done: number;
+  readonly total: number;
 }
 
 interface Feedback {
@@ -157,8 +163,10 @@ function Confirmation({
 }): VNode {
   const dialog = useRef<HTMLDialogElement>(null);
   const { tell } = useFeedback();
+  const [progress, setProgress] = useState<Progress | null>(null);
   const { submit, isRunning, error } = useAction(async () => {
-    tell(await question.act());
+    setProgress(null);
+    tell(await question.act(setProgress));
     dialog.current?.close();
   });
   useLayoutEffect(() => dialog.current?.showModal(), []);
@@ -166,7 +174,13 @@ function Confirmation({
     <dialog ref={dialog} onClose={onClose} aria-labelledby="question">
       <form onSubmit={submit}>
         <h2 id="question">{question.title}</h2>
-        <div>{question.body}</div>
+        <fieldset disabled={isRunning}>{question.body}</fieldset>
+        {isRunning && progress !== null && (
+          <p class="row">
+            <progress value={progress.done} max={progress.total} aria-hidden="true" />
+            {formatCount(progress.done)} of {formatCount(progress.total)}
+          </p>
+        )}
         <ErrorMessage error={error} />
         <div class="row end">
           <button type="button" autofocus onClick={() => dialog.current?.close()}>

@@ -1,7 +1,10 @@
 /** The connections of the page to the cluster, for one login. */
-import { connect, type Db, type ReadOptions } from '../../client/index.browser.ts';
+import { browserPlatform } from '../../client/browser-platform.ts';
+import { connectWithPlatform } from '../../client/connect.ts';
+import type { Db, ReadOptions } from '../../client/exports.ts';
 import { CONSOLE_CLIENT_NAME } from '../../wire/names/console-client.ts';
 import { HealthMonitor } from '../data/health-monitor.ts';
+import { nodeClock } from '../data/node-clock.ts';
 import { type LoginCredentials, NodeHttpClient, ORIGIN_NODE } from '../data/node-http-client.ts';
 import { LoginPermissions } from './permissions.ts';
 
@@ -34,7 +37,13 @@ export async function openSession(
   // SDK's URL.
   const prefix = new URL('.', document.baseURI).pathname.replaceAll(/[^\w/.~%:+-]/gu, percentEncode);
   const url = `${scheme}://${location.hostname}:${location.port || port}${prefix}`;
-  const db = await connect(url, { ...login, lazy: true, clientName: CONSOLE_CLIENT_NAME });
+  // The SDK needs the time of day for the next run of a schedule, and for the due time of a manual one.
+  const platform = { ...browserPlatform, wallNow: () => nodeClock.timeMs() };
+  const db = await connectWithPlatform(platform, url, {
+    ...login,
+    lazy: true,
+    clientName: CONSOLE_CLIENT_NAME,
+  });
   // A first call makes the client learn the other nodes while this one still runs. The views report failures.
   db.txn({ do: [] }).catch(() => {});
   const nodes = new NodeHttpClient(login, onEnded);

@@ -264,7 +264,7 @@ test('a user lists waiting jobs, finds one by its id, and removes only jobs that
   await checkLayout(page, 'remove-job');
   const started = await reports.take();
   await click(page, 'Remove job', 'dialog');
-  await waitForText(page, 'the job is running or no longer exists', 'dialog');
+  await waitForText(page, /the job is running on .*stop that worker/u, 'dialog');
   await click(page, 'Go back', 'dialog');
   await started.done();
 

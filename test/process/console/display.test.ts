@@ -22,6 +22,12 @@ test.for([10, -10])("times do not depend on a browser's clock that is off by %i 
   const nextRun = await page.locator('td[data-label^="Next run"]').innerText();
   expect.soft(nextRun).toMatch(new RegExp(` 0?${hour}:00:00 `, 'u'));
 
+  await click(page, 'Run now');
+  await click(page, 'Run now', 'dialog');
+  const job = await db.queue('billing').take();
+  expect.soft(Math.abs(Number(job.schedule?.dueAt) - Date.now())).toBeLessThan(MINUTE_MS);
+  await job.done();
+
   await goTo(page, 'keys?key=stamped');
   const facts = await page.locator('.facts', { hasText: 'ago' }).innerText();
   expect

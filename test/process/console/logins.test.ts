@@ -14,7 +14,7 @@ import { checkLayout, click, goTo, logIn, openBrowser, openPage, PHONE, waitForT
 import { Reader } from './reader.ts';
 
 /** Neither `ada` nor `client` may observe the cluster. */
-const RULES = 'user ada use app/*\nuser client use app/*';
+const RULES = 'user ada use app/* read ~queue/billing*\nuser client use app/*';
 const LOGIN_ENDED = 'Your login is no longer valid';
 
 let browser: Browser;
@@ -89,6 +89,28 @@ test("a changed password leads to the login form after the page's own node has s
   await waitForText(page, 'from another node', '.value');
   await setPassword('second-word');
   await waitForText(page, LOGIN_ENDED);
+});
+
+test('a login that may only read a queue sees its state, and is offered no action', async () => {
+  await using cluster = await startCluster({ nodes: 1 });
+  await using db = await cluster.connect();
+  await db.queue('billing').schedule('nightly', { cron: '0 3 * * *' }, '');
+  await db.queue('billing').push('invoice');
+  await (await db.queue('billing').take()).fail('declined', { retry: false });
+  await db.queue('billing').pause();
+  await db.close();
+  await requirePasswords(cluster.endpoints);
+  const page = await openPage(
+    browser,
+    `http://${cluster.nodes[0]?.client}/#/queues?queue=billing&status=dead`,
+  );
+  await logIn(page, 'ada', 'first-word');
+  await waitForText(page, /Read only.*is paused.*Dead-letter 1.*declined.*nightly/su);
+  expect(await page.locator('main button').allTextContents()).toEqual(['Find']);
+  await goTo(page, 'queues?queue=app/mails');
+  await click(page, 'Pause');
+  await click(page, 'Pause', 'dialog');
+  await waitForText(page, 'is paused');
 });
 
 test('an access token logs in with the permissions of its user, until it is revoked', async () => {
