@@ -13,6 +13,7 @@ import type { RunWithClient } from './command/context.ts';
 import { hintForEtcdFlag } from './command/etcd-flags.ts';
 import { resolveConnection } from './command/resolve-connection.ts';
 import { restoreFullHelp } from './command/short-help.ts';
+import { showWaiting } from './command/waiting.ts';
 import { withEscapedStderr } from './terminal/escaping-stream.ts';
 import { EXIT, exitCodeOf } from './terminal/exit-codes.ts';
 import {
@@ -26,7 +27,7 @@ import { reportInterruptedChange } from './terminal/interrupted-change.ts';
 import type { Io } from './terminal/io.ts';
 import { isJournal } from './terminal/journal.ts';
 import { protectOutput } from './terminal/private-output.ts';
-import { Progress } from './terminal/progress.ts';
+import { Progress, progressOf } from './terminal/progress.ts';
 import { StopSignals, stdoutClosed } from './terminal/stop-signals.ts';
 
 export interface ProgramContext {
@@ -41,7 +42,8 @@ export type AddCommands = (program: Command, context: ProgramContext) => void;
 /** Runs one command line and returns the exit code. Never throws. */
 export async function runProgram(addCommands: AddCommands, argv: readonly string[], io: Io): Promise<number> {
   let code: number = EXIT.ok;
-  using progress = new Progress(io);
+  // A program that reads JSON through a terminal, as with `docker exec -t`, gets both streams as one.
+  using progress = wantsJson(argv, io) && io.stdout.isTTY === true ? new Progress() : new Progress(io);
   const program = createProgram(addCommands, withEscapedStderr(io), (ended) => {
     code = ended;
   });
@@ -94,6 +96,7 @@ export function createProgram(
     .helpCommand('help [COMMAND]', 'Show help for a command (full help with --all)')
     .hook('preAction', (_program, command) => protectOutput(command, io))
     .hook('preAction', (_program, command) => resolveConnection(command, io))
+    .hook('preAction', (_program, command) => showWaiting(command, progressOf(io.stderr)))
     .addHelpText('after', PROGRAM_HELP);
   const runWithSession: RunWithClient = async (command, use) => {
     await runInterruptible((interrupt) => withClient(command, io, { interrupt, setExitCode }, use));
@@ -112,6 +115,11 @@ export async function runInterruptible(task: (interrupt: AbortSignal) => Promise
   try {
     await task(interrupt.signal);
   } catch (error) {
+    // Ctrl-C also ends the command that feeds this one, which can cause an error before the signal is handled.
+    // The event loop polls for signals between two immediates.
+    await new Promise((resolve) => {
+      setImmediate(() => setImmediate(resolve));
+    });
     // If standard output was closed by its reader, ignore the errors of calls that were aborted as a result.
     if (stdoutClosed.aborted && isCancellation(error)) return;
     if (stdoutClosed.aborted) throw error;

@@ -22,7 +22,7 @@ import { type EtcdRules, NO_ETCD_RULES } from './etcd-rules.ts';
 import { beginImport, dryRunFinish, finishImport, type ImportJob, toTtlMs } from './import-job.ts';
 import { checkNoWritesAfterCutover } from './late-writes.ts';
 import { LiveEtcdRules } from './live-etcd-rules.ts';
-import { formatKeyForDisplay, type MigrationResult } from './reporter.ts';
+import { formatKeyForDisplay, type MigrationResult, reportKeys } from './reporter.ts';
 
 /** The import finishes when `isAllowed` holds and etcd has had no write for `idleMs`. */
 export interface CutoverOptions {
@@ -113,7 +113,8 @@ export class ClusterImport {
       const seconds = Math.floor((performance.now() - atMs) / 1_000);
       const last = key === null ? '' : `; last write ${seconds} s ago: ${formatKeyForDisplay(key)}`;
       const doing = cutover.isAllowed() ? 'waiting for the writes to stop' : 'following';
-      reporter.progress(`${doing}: revision ${this.#revision}, ${writer.records.size} keys${last}`);
+      const detail = `revision ${this.#revision}, ${writer.records.size} keys${last}`;
+      reporter.progress(`${doing}: ${detail}`, { label: doing, detail });
       await sleep(systemClock, POLL_MS, signal);
     }
   }
@@ -145,7 +146,7 @@ export class ClusterImport {
         await this.#addLeasesOf(changed);
         for (const record of changed) await writer.put(record);
         count += changed.length;
-        reporter.progress(`copying: ${count} of ${Math.max(count, total)} keys`);
+        reportKeys(reporter, 'copying', count, Math.max(count, total));
       }
     }
     for (const text of missing) await writer.delete(text);
@@ -232,7 +233,7 @@ export class ClusterImport {
       for await (const listed of this.#source.list(this.#revision)) {
         count += listed.length;
         equal += listed.filter((record) => this.#has(record)).length;
-        reporter.progress(`comparing: ${count} of ${writer.records.size} keys`);
+        reportKeys(reporter, 'comparing', count, writer.records.size);
       }
     } catch (error) {
       if (isEtcdError(error, 'compacted')) return 'compacted';

@@ -6,6 +6,7 @@ import { NO_ETCD_RULES } from './etcd-rules.ts';
 import { EtcdSnapshot } from './etcd-snapshot.ts';
 import { beginImport, finishImport, type ImportJob, toTtlMs } from './import-job.ts';
 import type { MigrationResult } from './reporter.ts';
+import { reportKeys } from './reporter.ts';
 
 export async function importSnapshot(job: ImportJob, fd: number, name: string): Promise<MigrationResult> {
   const { writer, reporter } = job;
@@ -25,7 +26,7 @@ export async function importSnapshot(job: ImportJob, fd: number, name: string): 
       await writer.addLease(record.lease, toTtlMs(null));
     }
     await writer.put(record);
-    reporter.progress(`copying: ${writer.records.size} keys`);
+    reportKeys(reporter, 'copying', writer.records.size);
   }
   if (file.hasChanged) {
     const hint = 'use --from for a running etcd, or take a snapshot with etcdctl snapshot save';

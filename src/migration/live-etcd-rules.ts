@@ -90,7 +90,12 @@ export class LiveEtcdRules {
       for await (const { blob } of this.#client.stream(SNAPSHOT, {})) {
         await file.appendFile(blob);
         bytes += blob.length;
-        this.#reporter.progress(`reading users from an etcd snapshot: ${Math.round(bytes / 1e6)} MB`);
+        const label = 'reading users from an etcd snapshot';
+        this.#reporter.progress(`${label}: ${Math.round(bytes / 1e6)} MB`, {
+          label,
+          unit: 'bytes',
+          done: bytes,
+        });
       }
       return new EtcdSnapshot(new BoltFile(file.fd, 'the downloaded snapshot')).rules;
     } catch (cause) {

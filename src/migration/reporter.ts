@@ -1,11 +1,11 @@
 /** How an import or export tells the user what it does. */
 
 import { escapeControlCharacters } from '../base/printable.ts';
+import type { ProgressListener } from '../base/progress-step.ts';
 import type { Bytes } from '../ops/records.ts';
 
 export interface MigrationReporter {
-  /** Reports the present state. It is called often, and each line replaces the one before. */
-  progress(line: string): void;
+  readonly progress: ProgressListener;
   /** Reports something that the user must see. */
   notice(line: string): void;
 }
@@ -15,6 +15,12 @@ export interface MigrationResult {
   readonly revision: number;
   readonly keyCount: number;
   readonly leaseCount: number;
+}
+
+/** Reports how many keys a step has handled. */
+export function reportKeys(reporter: MigrationReporter, label: string, done: number, total?: number): void {
+  const line = `${label}: ${done}${total === undefined ? '' : ` of ${total}`} keys`;
+  reporter.progress(line, { label, unit: 'keys', done, total });
 }
 
 const MAX_SHOWN_KEY_BYTES = 200;

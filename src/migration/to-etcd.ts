@@ -21,6 +21,7 @@ import { EtcdReader, LATEST_REVISION, mapConcurrently } from './etcd-reader.ts';
 import { RETRY_TIMEOUT_MS } from './from-cluster.ts';
 import { checkNoWritesAfterCutover } from './late-writes.ts';
 import type { MigrationReporter, MigrationResult } from './reporter.ts';
+import { reportKeys } from './reporter.ts';
 
 const TXN = ['KV/Txn', kv.TxnRequest, kv.TxnResponse] as const;
 const PUT = ['KV/Put', kv.PutRequest, kv.PutResponse] as const;
@@ -100,7 +101,7 @@ export class EtcdExport {
       const alive = records.filter((record) => record.lease === NO_LEASE || this.#leases.has(record.lease));
       waiters.push(...alive.filter(isWaiter));
       for (const group of toTransactions(alive.filter((record) => !isWaiter(record)))) await this.#put(group);
-      this.#reporter.progress(`copying: ${this.#keyCount} of ${total} keys`);
+      reportKeys(this.#reporter, 'copying', this.#keyCount, total);
     }
     for (const waiter of waiters.toSorted((a, b) => a.createRevision - b.createRevision)) {
       await this.#put([waiter]);
@@ -208,7 +209,7 @@ export class EtcdExport {
     for await (const records of readAll(this.#target, LATEST_REVISION)) {
       this.#addHashes(digest, records);
       count += records.length;
-      this.#reporter.progress(`comparing: ${count} of ${this.#keyCount} keys`);
+      reportKeys(this.#reporter, 'comparing', count, this.#keyCount);
       await this.#renewLeases(performance.now());
     }
     if (digest.toHex() === this.#digest.toHex()) return;

@@ -63,11 +63,13 @@ export async function runBench(
     io.stderr.write(
       `${keys} keys of ${valueBytes} bytes under ${prefix}, ${concurrency} requests in flight\n`,
     );
-    await inParallel(concurrency, (index) => index < keys && !interrupt.aborted, send.put);
+    using filling = out.progress.start({ label: 'writing', unit: 'keys', total: keys });
+    const fill = (index: number): Promise<void> => send.put(index).then(() => filling.advance());
+    await inParallel(concurrency, (index) => index < keys && !interrupt.aborted, fill);
     const rows: OutputRow[] = [];
     for (const operation of operations) {
       interrupt.throwIfAborted();
-      rows.push(await measure(operation, send[operation], flags, interrupt));
+      rows.push(await measure(operation, send[operation], flags, context));
     }
     await out.printMany(COLUMNS, rows);
     interrupt.throwIfAborted();
@@ -83,14 +85,16 @@ async function measure(
   operation: BenchOperation,
   send: (index: number) => Promise<unknown>,
   { duration, concurrency }: BenchFlags,
-  interrupt: AbortSignal,
+  { interrupt, out }: BenchContext,
 ): Promise<OutputRow> {
   const micros = createHistogram();
   const failures = new Map<string, number>();
   const startMs = performance.now();
   const shouldContinue = (): boolean => performance.now() < startMs + duration && !interrupt.aborted;
+  using task = out.progress.start({ label: `measuring ${operation}`, unit: 'ms', total: duration });
   await inParallel(concurrency, shouldContinue, async (index) => {
     const sentMs = performance.now();
+    task.update(Math.min(sentMs - startMs, duration));
     try {
       await send(index);
       micros.record(Math.max(1, Math.round(1_000 * (performance.now() - sentMs))));
@@ -100,6 +104,7 @@ async function measure(
       await sleep(systemClock, PAUSE_AFTER_ERROR_MS);
     }
   });
+  if (!interrupt.aborted) task.finish();
   const requests = micros.count;
   const perSecond = Math.round((1_000 * requests) / (performance.now() - startMs));
   const times = [50, 99, 100].map((share) => (requests === 0 ? null : micros.percentile(share) / 1_000));

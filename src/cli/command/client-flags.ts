@@ -103,6 +103,7 @@ export function createOutput(io: Io, format?: OutputFormat): Output {
     format: format ?? (terminal ? 'table' : 'raw'),
     color: hasColor(io.stdout, io.env),
     lines: terminal,
+    progress: progressOf(io.stderr),
   });
 }
 
@@ -140,7 +141,7 @@ export async function withClient(
   if (signal.aborted) close();
   try {
     const printNotice = (line: string): void => void io.stderr.write(`${line}\n`);
-    const progress = progressOf(io.stderr);
+    const { progress } = out;
     await use({
       db,
       connection,

@@ -22,7 +22,6 @@ import { addPlacementCommands } from '../placement/command.ts';
 import { hasColor } from '../terminal/format-error.ts';
 import type { Io } from '../terminal/io.ts';
 import { Output, type OutputFormat } from '../terminal/output.ts';
-import { Progress } from '../terminal/progress.ts';
 import { transferLeadership } from '../transfer/transfer.ts';
 import type { DemoCluster } from './demo-cluster.ts';
 import type { NodeProcess } from './node-process.ts';
@@ -69,7 +68,7 @@ export function buildShellProgram(context: ShellContext): Command {
       timeoutMs: DEFAULT_TIMEOUT_MS,
       out,
       stdin,
-      progress: new Progress(),
+      progress: out.progress,
       printNotice: context.printNotice,
       interrupt: context.isTerminal ? context.signal : null,
       setExitCode: () => {},

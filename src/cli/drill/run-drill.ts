@@ -43,6 +43,8 @@ interface DrillTarget {
   readonly leader: NodeReport;
 }
 
+const PROGRESS_INTERVAL_MS = 100;
+
 export async function runDrill(
   session: CommandContext,
   faultRequest: DrillRequest,
@@ -76,7 +78,7 @@ interface DrillResult {
 }
 
 async function injectAndMeasure(
-  { db, connection, printNotice, interrupt }: CommandContext,
+  { db, connection, progress, printNotice, interrupt }: CommandContext,
   faultRequest: DrillRequest,
   { report, leader }: DrillTarget,
 ): Promise<DrillResult> {
@@ -94,7 +96,11 @@ async function injectAndMeasure(
     const watching = measureElection(connection, report, faultAt, end.signal);
     let problem: string | null = null;
     try {
-      await sleepUnlessInterrupted(faultRequest.forMs + AFTER_FAULT_MS, interrupt, 'applied');
+      const total = faultRequest.forMs + AFTER_FAULT_MS;
+      using task = progress.start({ label: 'running the drill', unit: 'ms', total });
+      using _ = setInterval(() => task.update(Math.min(task.elapsedMs, total)), PROGRESS_INTERVAL_MS);
+      await sleepUnlessInterrupted(total, interrupt, 'applied');
+      task.finish();
       problem = await waitForRecovery(connection, interrupt);
     } catch (error) {
       if (interrupt?.aborted === true) {

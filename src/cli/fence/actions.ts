@@ -45,8 +45,11 @@ export async function removeFence(db: Db, out: Output, prefix: string): Promise<
 }
 
 export async function removeFencesByPrincipal(db: Db, out: Output, principal: string): Promise<void> {
-  const removed = await removeInBatches(filterByPrincipal(db.fences.list(), principal), ({ prefix }) =>
-    db.fences.remove(prefix),
+  using task = out.progress.start({ label: 'removing', unit: 'fences' });
+  const removed = await removeInBatches(
+    filterByPrincipal(db.fences.list(), principal),
+    ({ prefix }) => db.fences.remove(prefix),
+    task,
   );
   await out.printOne({ json: { removed }, raw: String(removed), cells: [`removed ${removed} fences`] });
 }

@@ -25,6 +25,7 @@ import { manifestFields } from '../snapshot/verify-restore.ts';
 import { toPrintableJson } from '../terminal/bytes-to-text.ts';
 import { type NamedValues, printNamedValues } from '../terminal/named-values.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
+import { ProgressSteps } from '../terminal/progress-steps.ts';
 
 export async function inspectLog(
   out: Output,
@@ -104,15 +105,18 @@ export async function inspectState(
   path: string,
   { uncommitted = false }: InspectFlags,
 ): Promise<void> {
+  using steps = new ProgressSteps(out.progress);
   if (await isFile(path)) {
-    const { machine } = await loadBackupState(path, WITHOUT_VALUES);
+    const { machine } = await loadBackupState(path, { ...WITHOUT_VALUES, progress: steps.progress });
     return await printNamedValues(out, summarizeStateMachine(machine));
   }
   await using directory = await openOfflineDirectory(path);
   const { machine, snapshotIndex, committedIndex, lastIndex, corruption } = await replayDirectory(
     directory,
     uncommitted,
+    { onStep: steps.show },
   );
+  steps.finish();
   await printNamedValues(out, {
     ...summarizeStateMachine(machine),
     snapshotIndex,

@@ -145,12 +145,20 @@ export async function incrementKey(
 
 export async function scanKeys(db: Db, out: Output, prefix: string, flags: ScanFlags): Promise<void> {
   const { count: countOnly = false, keysOnly = false } = flags;
+  const range = { prefix, includeInternal: true };
+  const countKeys = (): Promise<number> =>
+    db.count(range, { ...readOptions(flags), ...revisionBoundsOf(flags) });
   if (countOnly) {
-    const options = { ...readOptions(flags), ...revisionBoundsOf(flags) };
-    const count = await db.count({ prefix, includeInternal: true }, options);
+    const count = await countKeys();
     return await out.printOne({ json: { count }, raw: String(count), cells: [String(count)] });
   }
-  const found = db.scan({ prefix, includeInternal: true }, scanOptions(flags));
+  const countTotal = async (): Promise<number> =>
+    Math.min(await countKeys(), flags.limit ?? Number.POSITIVE_INFINITY);
+  const found = out.progress.track(db.scan(range, scanOptions(flags)), {
+    label: 'listing',
+    unit: 'keys',
+    countTotal,
+  });
   await out.printMany(keysOnly ? KEY_COLUMNS : RECORD_COLUMNS, toEntryRows(found, keysOnly));
 }
 

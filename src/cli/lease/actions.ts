@@ -83,17 +83,22 @@ export async function revokeLease(db: Db, out: Output, id: bigint): Promise<void
 }
 
 export async function revokeLeasesByPrincipal(db: Db, out: Output, principal: string): Promise<void> {
-  const revoked = await removeInBatches(filterByPrincipal(db.leases.list(), principal), async ({ id }) => {
-    // A lease may have expired since it was listed. Ignore LEASE_NOT_FOUND, and do not count such a lease as
-    // revoked.
-    return await db.leases.revoke(id).then(
-      () => true,
-      (error: unknown) => {
-        if (QuorateError.is(error) && error.code === 'LEASE_NOT_FOUND') return false;
-        throw error;
-      },
-    );
-  });
+  using task = out.progress.start({ label: 'revoking', unit: 'leases' });
+  const revoked = await removeInBatches(
+    filterByPrincipal(db.leases.list(), principal),
+    async ({ id }) => {
+      // A lease may have expired since it was listed. Ignore LEASE_NOT_FOUND, and do not count such a lease as
+      // revoked.
+      return await db.leases.revoke(id).then(
+        () => true,
+        (error: unknown) => {
+          if (QuorateError.is(error) && error.code === 'LEASE_NOT_FOUND') return false;
+          throw error;
+        },
+      );
+    },
+    task,
+  );
   await out.printOne({ json: { revoked }, raw: String(revoked), cells: [`revoked ${revoked} leases`] });
 }
 

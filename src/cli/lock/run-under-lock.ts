@@ -20,6 +20,7 @@ import { fetchClusterReport } from '../cluster/fetch-status.ts';
 import { applyEnvVariables } from '../command/flags.ts';
 import { toQuorateError, withCliUnavailableHint, withHint } from '../terminal/format-error.ts';
 import type { Io } from '../terminal/io.ts';
+import { progressOf } from '../terminal/progress.ts';
 import { startCommand } from './child-command.ts';
 import { LeaseExpiryKiller, msUntilSigkill } from './lease-expiry-killer.ts';
 import { SignalRelay } from './signal-relay.ts';
@@ -59,7 +60,9 @@ export async function runUnderLock(command: Command, io: Io, request: LockReques
     db = await connect(connection.endpoints, { ...credentialsOf(connection), lazy: true });
     // A listener turns off the SDK's outage warning, which does not have the format of the CLI's messages.
     db.onServiceChange(() => {});
+    using waiting = progressOf(io.stderr).start({ label: `waiting for ${request.kind} ${request.name}` });
     await using held = await acquireLock(db, request, flags, signals.interrupt);
+    waiting.finish();
     notice[Symbol.dispose]();
     signals.interrupt.throwIfAborted();
     const env = {

@@ -3,6 +3,7 @@
 import { type ArgumentsOf, isTransient } from '../../admin/client.ts';
 import type { ResponseOf } from '../../admin/routes.ts';
 import type { MemberStatus } from '../../admin/status.ts';
+import type { ProgressStep } from '../../base/progress-step.ts';
 import { systemClock } from '../../base/system-clock.ts';
 import { sleep } from '../../base/wait.ts';
 import type { ClusterReport } from '../../health/report.ts';
@@ -16,6 +17,7 @@ import type { ConnectionSettings, RequestContext } from '../cluster/connection.t
 import { fetchClusterReport } from '../cluster/fetch-status.ts';
 import { nodeClient } from '../cluster/node-client.ts';
 import type { Output } from '../terminal/output.ts';
+import { ProgressSteps } from '../terminal/progress-steps.ts';
 
 interface MemberContext extends RequestContext {
   readonly out: Output;
@@ -152,6 +154,7 @@ export async function changeMembers(
     }
     await printChangeResult(out, members, change);
   };
+  using steps = new ProgressSteps(out.progress);
   let timeout = AbortSignal.timeout(timeoutMs);
   for (;;) {
     try {
@@ -177,6 +180,7 @@ export async function changeMembers(
         printNotice(JOINING_NOTICE.replaceAll('ID', change.id), 'progress');
       }
       acceptedAt ??= Date.now();
+      steps.show(stepOf(report, change));
       const unreached = members.find(({ id, linked }) => id === change.id && !linked);
       if (change.type === 'remove' || unreached === undefined) timeout = AbortSignal.timeout(timeoutMs);
       else if (timeout.aborted) throw unreachableMemberError(unreached);
@@ -191,6 +195,18 @@ export async function changeMembers(
     }
     await sleep(systemClock, POLL_INTERVAL_MS);
   }
+}
+
+/** Describes a change that the leader has accepted. A node reports no numbers while it fetches a snapshot. */
+function stepOf({ nodes }: ClusterReport, { type, id }: MemberChange): ProgressStep {
+  if (type === 'remove') return { label: `removing ${id}` };
+  const label = `adding ${id}`;
+  const status = statusesOf(nodes).find((each) => each.id === id);
+  if (status === undefined) return { label };
+  if (status.phase !== 'serving') return { label, detail: status.waitingFor };
+  if (status.isCatchingUp) return { label, detail: 'fetching a snapshot' };
+  const total = Math.max(...statusesOf(nodes).map(({ commitIndex }) => commitIndex));
+  return { label, unit: 'log entries', done: status.appliedIndex, total };
 }
 
 /**

@@ -22,7 +22,7 @@ import { rejectForeignDataDirectory, rejectWrongFileKind } from '../../wire/snap
 import { messageOf } from '../../wire/thrown.ts';
 import { inputName, readFileHeader, withInputFile } from '../terminal/files.ts';
 import type { Io } from '../terminal/io.ts';
-import { ProgressLine } from '../terminal/progress-line.ts';
+import { LoggedSteps } from '../terminal/progress-steps.ts';
 import type { MigrationContext } from './context.ts';
 import { type EtcdFlags, quorateEtcdAddress, resolveEtcdAddress } from './etcd-address.ts';
 import { listExpiringKeys } from './expiring-keys.ts';
@@ -48,7 +48,7 @@ export async function importEtcd(context: MigrationContext, flags: ImportFlags):
     throw invalidArgumentError('--idle-timeout requires --from');
   }
   const channel = new ImportChannel(context);
-  using reporter = new ProgressLine(context.io.stderr);
+  using reporter = new LoggedSteps(context.io.stderr);
   const writer = new ImportWriter(randomBytes(8).readBigInt64BE(), async (step) => {
     await channel.send(step);
   });
@@ -61,7 +61,7 @@ export async function importEtcd(context: MigrationContext, flags: ImportFlags):
           fromFile(job, file, inputName(fromSnapshot)),
         ));
     reporter.notice(RETENTION_NOTICE);
-    reporter[Symbol.dispose]();
+    reporter.finish();
     await printResult(context, result, 'imported', 'the cluster is serving clients');
   } catch (error) {
     if (channel.isOpen) {
@@ -174,7 +174,7 @@ export async function abortImport(context: MigrationContext): Promise<void> {
 export async function exportEtcd(context: MigrationContext, flags: EtcdFlags<'to'>): Promise<void> {
   using target = new EtcdClient(resolveEtcdAddress('to', flags), context.signal);
   using source = new EtcdClient(quorateEtcdAddress(context.connection), context.signal);
-  using reporter = new ProgressLine(context.io.stderr);
+  using reporter = new LoggedSteps(context.io.stderr);
   // This request has the errors of all other commands, if the cluster cannot be reached or needs a login.
   const { rules } = await new ImportChannel(context).readAccess();
   try {
@@ -184,7 +184,7 @@ export async function exportEtcd(context: MigrationContext, flags: EtcdFlags<'to
     if (rules.users.size > 0) {
       reporter.notice('Users and roles were not copied; list them with quorate access export.');
     }
-    reporter[Symbol.dispose]();
+    reporter.finish();
     await printResult(context, result, 'exported', 'etcd is ready for clients');
   } catch (error) {
     throw toMigrationError(error, 'etcd', loginHint('to'));

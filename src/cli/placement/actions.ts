@@ -105,11 +105,13 @@ async function requestPlacement(
 async function awaitPlacement(context: PlacementContext, placement: Placement | null): Promise<void> {
   const timeout = AbortSignal.timeout(context.timeoutMs + STABLE_MS);
   let leaderTimeout: AbortSignal | null = null;
+  using task = context.out.progress.start({ label: 'waiting for the placement' });
   for (;;) {
     // The change is stored, so a moment in which no node responds must not look like its failure.
     const status = await fetchReport(context).then(leaderStatusOf, () => undefined);
     // A new leader may not know yet that the placement is committed, so another one does not end the wait.
     const lack = status === undefined ? 'no leader is reachable' : describeMismatch(status, placement);
+    task.detail = lack ?? 'moving the leader';
     if (status !== undefined && lack === null) {
       const zone =
         status.role === 'leader' ? status.zone : status.members.find(({ id }) => id === status.leader)?.zone;

@@ -47,10 +47,15 @@ export async function closeSession(db: Db, out: Output, id: bigint): Promise<voi
 
 export async function closeSessionsByPrincipal(db: Db, out: Output, principal: string): Promise<void> {
   const asked: bigint[] = [];
-  await removeInBatches(filterByPrincipal(db.sessions.list(), principal), ({ id }) => {
-    asked.push(id);
-    return db.sessions.close(id);
-  });
+  using task = out.progress.start({ label: 'closing', unit: 'sessions' });
+  await removeInBatches(
+    filterByPrincipal(db.sessions.list(), principal),
+    ({ id }) => {
+      asked.push(id);
+      return db.sessions.close(id);
+    },
+    task,
+  );
   const left = await listedIds(db);
   const closed = asked.filter((id) => !left.has(id)).length;
   await out.printOne({ json: { closed }, raw: String(closed), cells: [`closed ${closed} sessions`] });

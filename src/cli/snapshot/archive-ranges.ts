@@ -17,7 +17,7 @@ import type { BackupSource } from '../../restore/backups/new-cluster.ts';
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { rejectForeignDataDirectory } from '../../wire/snapshots/file-kinds.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
-import type { ProgressLine } from '../terminal/progress-line.ts';
+import { type LoggedSteps, ProgressSteps } from '../terminal/progress-steps.ts';
 
 /** A restored state that is older than its target by more than this gets a warning. */
 const USUAL_LAG_MS = 5_000;
@@ -31,7 +31,12 @@ export async function verifyArchive(
   dir: string,
   interrupt: AbortSignal,
 ): Promise<void> {
-  const catalog = await readCatalog(new LocalArchiveDirectory(dir), { check: 'every byte', interrupt });
+  using steps = new ProgressSteps(out.progress);
+  const catalog = await readCatalog(new LocalArchiveDirectory(dir), {
+    check: 'every byte',
+    interrupt,
+    onStep: steps.show,
+  });
   const ranges = findRanges(catalog);
   const columns = ['FROM REVISION', 'TO REVISION', 'FROM TIME', 'TO TIME', 'CLUSTER', 'SNAPSHOTS'];
   await out.printMany(columns, ranges.map(toRow), Number.POSITIVE_INFINITY);
@@ -87,7 +92,7 @@ export interface ArchiveLocation {
 }
 
 export function archiveSource(
-  line: ProgressLine,
+  steps: LoggedSteps,
   location: ArchiveLocation,
   target: RestoreTarget,
   interrupt: AbortSignal,
@@ -95,7 +100,7 @@ export function archiveSource(
   const isDirectory = location.kind === 'directory';
   const dir = new LocalArchiveDirectory(isDirectory ? location.path : path.dirname(location.path));
   const snapshot = isDirectory ? undefined : path.basename(location.path);
-  const warn = (message: string): void => line.notice(`warning: ${message}`);
+  const warn = (message: string): void => steps.notice(`warning: ${message}`);
   return async (state) => {
     const point = await loadRestorePoint(dir, {
       target,
@@ -113,7 +118,9 @@ export function archiveSource(
     });
     const { machine, clusterId, receivedAtMs } = point;
     const when = receivedAtMs === null ? '' : `, as received at ${formatTime(receivedAtMs)}`;
-    line.notice(`loaded revision ${machine.revision} of cluster ${clusterId}${when}, from ${point.snapshot}`);
+    steps.notice(
+      `loaded revision ${machine.revision} of cluster ${clusterId}${when}, from ${point.snapshot}`,
+    );
     const lagMs = target.type === 'time' && receivedAtMs !== null ? target.timeMs - receivedAtMs : 0;
     if (lagMs > USUAL_LAG_MS) {
       warn(

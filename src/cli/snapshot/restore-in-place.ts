@@ -4,6 +4,7 @@
  */
 import type { Writable } from 'node:stream';
 
+import type { ProgressStep } from '../../base/progress-step.ts';
 import { restoreInPlace } from '../../restore/backups/in-place.ts';
 import type { BackupSource, NewCluster, NewClusterOptions } from '../../restore/backups/new-cluster.ts';
 import { salvageState } from '../../restore/inspection/salvage.ts';
@@ -17,6 +18,7 @@ import { describeDataLoss, requireNoDataLoss, toSalvageError } from './salvage-r
 interface InPlaceOptions extends Omit<NewClusterOptions, 'backup'> {
   /** Null to salvage the directory's own data. */
   readonly backup: BackupSource | null;
+  readonly onStep: (step: ProgressStep) => void;
   readonly acceptLoss: boolean;
   readonly interrupt: AbortSignal;
 }
@@ -44,7 +46,7 @@ export async function restoreDataDirectory(
       }
       return loaded;
     }
-    const salvaged = await salvageState(directory, state, interrupt);
+    const salvaged = await salvageState(directory, state, interrupt, options.onStep);
     const consent = `repeat your restore command with --accept-loss, then start the node:\n  ${formatSalvageCommand(output, clusterName, members)} --accept-loss`;
     if (!options.acceptLoss) requireNoDataLoss(salvaged, consent);
     notices = describeDataLoss(salvaged);

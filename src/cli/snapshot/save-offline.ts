@@ -7,16 +7,18 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import type { Writable } from 'node:stream';
 
+import type { ProgressListener } from '../../base/progress-step.ts';
 import { encodeStateAsBackup } from '../../restore/backups/backup-of-state.ts';
 import { openLatestData } from '../../restore/inspection/offline-directory.ts';
 import { offlineStateOptions, withScratchFile } from '../../restore/inspection/offline-state.ts';
 import { type SalvagedState, salvageState } from '../../restore/inspection/salvage.ts';
 import type { StateOptions } from '../../server/maintenance/snapshots/chunks.ts';
 import type { Output } from '../terminal/output.ts';
+import { LOG_DELAY_MS, LoggedSteps } from '../terminal/progress-steps.ts';
 import { invalidOutputError } from '../terminal/replace-file.ts';
 import { type SnapshotTarget, saveAtomically } from './atomic-save.ts';
 import { describeDataLoss, requireNoDataLoss, toSalvageError } from './salvage-report.ts';
-import { showProgressIfSlow } from './save-progress.ts';
+import { logWithElapsedTime } from './save-progress.ts';
 import { writeSnapshotFile } from './snapshot-file.ts';
 import type { SnapshotOutput } from './standard-streams.ts';
 
@@ -76,10 +78,13 @@ async function salvageDataDirectory(
   options: StateOptions,
   stderr: Writable,
 ): Promise<SalvagedState> {
-  using _ = showProgressIfSlow(stderr, () => `reading ${data}`);
+  using steps = new LoggedSteps(stderr, LOG_DELAY_MS);
+  using _ = logWithElapsedTime(steps, () => `reading ${data}`);
+  const progress: ProgressListener = (_line, step) => steps.show(step);
   try {
     await using directory = await openLatestData(data);
-    const salvaged = await salvageState(directory, options, interrupt);
+    const salvaged = await salvageState(directory, { ...options, progress }, interrupt, steps.show);
+    steps.finish();
     if (!acceptLoss) requireNoDataLoss(salvaged, 'rerun the command with --accept-loss');
     return salvaged;
   } catch (error) {

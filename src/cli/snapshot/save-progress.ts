@@ -4,26 +4,16 @@ import { streamSource } from '../../restore/backups/byte-source.ts';
 import { readBackup } from '../../restore/backups/read-backup.ts';
 import type { BackupManifest } from '../../server/recovery/backup-file.ts';
 import type { OutputStream } from '../terminal/io.ts';
-import { PROGRESS_DELAY_MS, ProgressLine } from '../terminal/progress-line.ts';
+import { LOG_DELAY_MS, LoggedSteps } from '../terminal/progress-steps.ts';
 
 const MIB = 1024 * 1024;
 const REFRESH_MS = 250;
 
-/**
- * Shows the current step with the elapsed time, also while no bytes arrive, until the result is disposed of.
- */
-export function showProgressIfSlow(stderr: OutputStream, step: () => string): Disposable {
-  const line = new ProgressLine(stderr, PROGRESS_DELAY_MS);
+/** Logs `line` with the elapsed time, also while no bytes arrive, until the result is disposed of. */
+export function logWithElapsedTime(steps: LoggedSteps, line: () => string): Disposable {
   const begunAt = performance.now();
-  const show = (): void =>
-    line.progress(`${step()} (${Math.floor((performance.now() - begunAt) / 1_000)} s)`);
-  const timer = setInterval(show, REFRESH_MS);
-  return {
-    [Symbol.dispose]: () => {
-      clearInterval(timer);
-      line[Symbol.dispose]();
-    },
-  };
+  const log = (): void => steps.log(`${line()} (${Math.floor((performance.now() - begunAt) / 1_000)} s)`);
+  return setInterval(log, REFRESH_MS);
 }
 
 /**
@@ -35,14 +25,18 @@ export async function verifyWithProgress(
   stderr?: OutputStream,
   onManifest?: (manifest: BackupManifest) => Promise<void>,
 ): Promise<BackupManifest> {
-  let step = 'creating the snapshot';
-  using _ = stderr === undefined ? null : showProgressIfSlow(stderr, () => step);
+  let line = 'creating the snapshot';
+  using steps = stderr === undefined ? null : new LoggedSteps(stderr, LOG_DELAY_MS);
+  using _ = steps === null ? null : logWithElapsedTime(steps, () => line);
+  steps?.show({ label: line });
   await using backup = await readBackup(name, streamSource(pieces));
   await onManifest?.(backup.manifest);
-  let bytes = 0;
+  const total = backup.manifest.bytes;
+  let done = 0;
   await backup.check((chunk) => {
-    bytes += chunk.length;
-    step = `saving: ${Math.ceil(bytes / MIB)} of ${Math.ceil(backup.manifest.bytes / MIB)} MiB`;
+    done += chunk.length;
+    line = `saving: ${Math.ceil(done / MIB)} of ${Math.ceil(total / MIB)} MiB`;
+    steps?.show({ label: 'saving', unit: 'bytes', done, total });
   });
   return backup.manifest;
 }

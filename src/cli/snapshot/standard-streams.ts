@@ -8,6 +8,7 @@ import { readBackup } from '../../restore/backups/read-backup.ts';
 import { invalidArgumentError, QuorateError, wrapError } from '../../wire/errors.ts';
 import { withHint } from '../terminal/format-error.ts';
 import type { Io } from '../terminal/io.ts';
+import { progressOf } from '../terminal/progress.ts';
 import { verifyWithProgress } from './save-progress.ts';
 
 const INCOMPLETE_HINT = 'the output is incomplete, and cannot be restored. Discard it and rerun the command';
@@ -26,6 +27,7 @@ export class SnapshotOutput {
       const hint = 'specify a file, or use a pipe as shown in quorate snapshot save --help';
       throw invalidArgumentError('cannot write a snapshot to a terminal', hint);
     }
+    progressOf(io.stderr).ignorePipe();
     this.#io = io;
     this.#interrupt = interrupt;
     this.#file = fd !== undefined && fstatSync(fd).isFile() ? fd : null;
@@ -94,7 +96,10 @@ export class SnapshotOutput {
 }
 
 /** Returns the snapshot on standard input. Throws INVALID_ARGUMENT if that is a terminal. */
-export function standardInputSource({ stdin }: Io, interrupt: AbortSignal): BackupSource<LoadedSnapshot> {
+export function standardInputSource(
+  { stdin, stderr }: Io,
+  interrupt: AbortSignal,
+): BackupSource<LoadedSnapshot> {
   if (stdin.isTTY === true) {
     const hint = 'specify a file, or use a pipe: gunzip <backup.snapshot.gz | quorate snapshot verify -';
     throw invalidArgumentError('cannot read a snapshot from a terminal', hint);
@@ -105,7 +110,12 @@ export function standardInputSource({ stdin }: Io, interrupt: AbortSignal): Back
     if (isRead) throw new QuorateError('NO_SPACE', 'the disk is full');
     isRead = true;
     try {
-      await using backup = await readBackup('standard input', streamSource(addAbortSignal(interrupt, stdin)));
+      // Until its first bytes arrive, the command that writes them may be asking for a password.
+      const pause = progressOf(stderr).pause();
+      await using backup = await readBackup(
+        'standard input',
+        streamSource(addAbortSignal(interrupt, stdin)),
+      ).finally(() => pause[Symbol.dispose]());
       return await decodeBackup(backup, options, interrupt);
     } catch (error) {
       if (!QuorateError.is(error) || error.code !== 'CORRUPT') throw error;

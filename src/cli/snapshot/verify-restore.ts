@@ -22,7 +22,7 @@ import { parseFlagValue } from '../command/commander-setup.ts';
 import type { Io } from '../terminal/io.ts';
 import { type NamedValues, printNamedValues } from '../terminal/named-values.ts';
 import type { Output, OutputFormat } from '../terminal/output.ts';
-import { PROGRESS_DELAY_MS, ProgressLine } from '../terminal/progress-line.ts';
+import { LOG_DELAY_MS, LoggedSteps, ProgressSteps } from '../terminal/progress-steps.ts';
 import { archiveSource, verifyArchive, warnOfNewerWrites } from './archive-ranges.ts';
 import { restoreDataDirectory } from './restore-in-place.ts';
 import { standardInputSource } from './standard-streams.ts';
@@ -33,7 +33,7 @@ async function isDirectory(file: string): Promise<boolean> {
 
 async function restoreSourceOf(
   io: Io,
-  line: ProgressLine,
+  steps: LoggedSteps,
   file: string,
   flags: RestoreFlags,
   interrupt: AbortSignal,
@@ -41,7 +41,7 @@ async function restoreSourceOf(
   const target = targetOf(flags);
   const { history } = flags;
   if (await isDirectory(file)) {
-    return archiveSource(line, { path: file, kind: 'directory', history }, target, interrupt);
+    return archiveSource(steps, { path: file, kind: 'directory', history }, target, interrupt);
   }
   if (target.type === 'end' && history === undefined) {
     if (file === '-') return standardInputSource(io, interrupt);
@@ -53,7 +53,7 @@ async function restoreSourceOf(
   }
   // Reports a file that is missing or is no snapshot.
   await using _ = await openBackup(file);
-  return archiveSource(line, { path: file, kind: 'snapshot file', history }, target, interrupt);
+  return archiveSource(steps, { path: file, kind: 'snapshot file', history }, target, interrupt);
 }
 
 function targetOf({ revision, time }: RestoreFlags): RestoreTarget {
@@ -73,7 +73,12 @@ export async function verifySnapshot(
   interrupt: AbortSignal,
 ): Promise<void> {
   if (await isDirectory(file)) return await verifyArchive(out, io.stderr, file, interrupt);
-  const { machine, manifest } = await sourceOf(io, file, interrupt)(WITHOUT_VALUES);
+  using steps = new ProgressSteps(out.progress);
+  const { machine, manifest } = await sourceOf(
+    io,
+    file,
+    interrupt,
+  )({ ...WITHOUT_VALUES, progress: steps.progress });
   const { keyCount, leaseCount } = machine;
   await printNamedValues(out, { file, ...manifestFields(manifest), keys: keyCount, leases: leaseCount });
 }
@@ -97,8 +102,8 @@ export async function restoreSnapshot(
   const clusterName = parseFlagValue('--cluster', name, cluster);
   const parsedMembers = parseFlagValue('--peers', peers, members);
   const ids = parsedMembers.map(({ id }) => id);
-  const line = new ProgressLine(io.stderr, PROGRESS_DELAY_MS);
-  const backup = file === undefined ? null : await restoreSourceOf(io, line, file, flags, interrupt);
+  using steps = new LoggedSteps(io.stderr, LOG_DELAY_MS);
+  const backup = file === undefined ? null : await restoreSourceOf(io, steps, file, flags, interrupt);
   const options = {
     output,
     clusterName,
@@ -106,7 +111,7 @@ export async function restoreSnapshot(
     bumpRevision,
     preserveTtls,
     interrupt,
-    progress: (text: string) => line.progress(text),
+    progress: steps.progress,
   };
   const restoring =
     data === undefined && backup !== null
@@ -114,9 +119,11 @@ export async function restoreSnapshot(
       : restoreDataDirectory(io.stderr, {
           ...options,
           backup: typeof backup === 'string' ? sourceOf(io, backup, interrupt) : backup,
+          onStep: steps.show,
           acceptLoss: flags.acceptLoss === true,
         });
-  const made = await restoring.finally(() => line[Symbol.dispose]());
+  const made = await restoring;
+  steps.finish();
   if (made === null) return;
   const { genesis, start, directories, restored } = made;
   await out.printMany(

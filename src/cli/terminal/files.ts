@@ -11,13 +11,14 @@ import { deleteAtExit } from '../../restore/backups/delete-at-exit.ts';
 import { invalidArgumentError, QuorateError, wrapError } from '../../wire/errors.ts';
 import { FILE_TYPE_DETECTION_BYTES, rejectForeignDataDirectory } from '../../wire/snapshots/file-kinds.ts';
 import type { Io } from './io.ts';
+import { type Progress, progressOf } from './progress.ts';
 
 /**
  * Calls `use` with the path of a file that can be read more than once. Standard input (`-`) and named pipes
  * are first copied to a temporary file that only this user can read.
  */
 export async function withInputFile<Result>(
-  { stdin }: Io,
+  { stdin, stderr }: Io,
   name: string,
   signal: AbortSignal | null,
   use: (file: string) => Promise<Result>,
@@ -32,10 +33,28 @@ export async function withInputFile<Result>(
   try {
     const copy = path.join(dir, 'input');
     const source = name === '-' ? stdin : createReadStream(name);
-    await pipeline(source, createWriteStream(copy), signal === null ? {} : { signal }).catch(throwCopyError);
+    const count = (chunks: AsyncIterable<Buffer>) => countInput(chunks, progressOf(stderr), inputName(name));
+    await pipeline(source, count, createWriteStream(copy), signal === null ? {} : { signal }).catch(
+      throwCopyError,
+    );
     return await use(copy);
   } finally {
     await rm(dir, { recursive: true, force: true });
+  }
+}
+
+/** Shows nothing before the first chunk, because the command that writes it may be asking for a password. */
+async function* countInput(
+  chunks: AsyncIterable<Buffer>,
+  progress: Progress,
+  name: string,
+): AsyncGenerator<Buffer> {
+  using pause = new DisposableStack();
+  pause.use(progress.pause());
+  const options = { label: `reading ${name}`, unit: 'bytes' };
+  for await (const chunk of progress.track(chunks, options, ({ length }) => length)) {
+    pause.dispose();
+    yield chunk;
   }
 }
 

@@ -1,5 +1,6 @@
 /** Helpers to select and remove all sessions, leases or fences of one principal. It may own thousands. */
 import { ChangeTracker } from '../../admin/failures.ts';
+import type { ProgressTask } from './progress-task.ts';
 
 /** Yields the rows that belong to `principal`, or all rows if `principal` is undefined. */
 export async function* filterByPrincipal<Row extends { readonly principal: string }>(
@@ -13,17 +14,19 @@ const BATCH_SIZE = 64;
 
 /**
  * Calls `end` for each row, `BATCH_SIZE` at a time. Returns how many calls returned true, meaning that the
- * row existed.
+ * row existed. `task` counts them.
  */
 export async function removeInBatches<Row>(
   rows: AsyncIterable<Row>,
   end: (row: Row) => Promise<boolean>,
+  task: ProgressTask,
 ): Promise<number> {
   const changes = new ChangeTracker();
   let ended = 0;
   let batch: Row[] = [];
   const flush = async (): Promise<void> => {
     ended += (await changes.all(batch.map(end))).filter(Boolean).length;
+    task.update(ended);
     batch = [];
   };
   try {
@@ -32,5 +35,6 @@ export async function removeInBatches<Row>(
   } catch (error) {
     throw changes.errorFor(error);
   }
+  task.finish();
   return ended;
 }

@@ -5,6 +5,7 @@ import { escapeKeepingStyles, toPrintableJson } from './bytes-to-text.ts';
 import { type Cell, printableTextOf, textOf } from './cell.ts';
 import { colorize } from './format-error.ts';
 import { type OutputStream, writeWithBackpressure } from './io.ts';
+import { Progress } from './progress.ts';
 import { stdoutClosed, throwIfStdoutClosed } from './stop-signals.ts';
 
 export const OUTPUT_FORMATS = ['table', 'json', 'raw'] as const;
@@ -28,6 +29,8 @@ export interface OutputOptions {
   readonly lines: boolean;
   /** After this aborts, writes reject and print nothing. */
   readonly signal?: AbortSignal;
+  /** By default, no progress is shown. */
+  readonly progress?: Progress;
 }
 
 /** How many rows are read before the first one is printed, to find the widths of the columns. */
@@ -41,11 +44,16 @@ const MAX_BUFFERED_CHARACTERS = 1024 * 1024;
 export class Output {
   readonly format: OutputFormat;
   readonly color: boolean;
+  readonly progress: Progress;
   readonly #stream: OutputStream;
   readonly #lines: boolean;
   readonly #signal: AbortSignal | undefined;
 
-  constructor(stream: OutputStream, { format, color, lines, signal }: OutputOptions) {
+  constructor(
+    stream: OutputStream,
+    { format, color, lines, signal, progress = new Progress() }: OutputOptions,
+  ) {
+    this.progress = progress;
     this.#stream = stream;
     this.format = format;
     this.color = color;
@@ -94,7 +102,7 @@ export class Output {
 
   /**
    * Prints a stream of results, one line each, and returns their number. Table cells are truncated to fit
-   * `width`, which defaults to the width of the terminal.
+   * `width`, which defaults to the width of the terminal. A slow listing shows its count as progress.
    */
   async printMany(
     columns: readonly string[],
@@ -118,9 +126,12 @@ export class Output {
       characters = 0;
       await this.writeText([...header, ...lines].map((line) => `${line}\n`).join(''));
     };
+    using task =
+      Symbol.asyncIterator in results ? this.progress.start({ label: 'listing', unit: 'rows' }) : null;
     for await (const row of results) {
       if (stdoutClosed.aborted) break;
       count += 1;
+      task?.advance();
       if (this.format === 'json') {
         await this.writeData(`${toPrintableJson(row.json)}\n`);
       } else if (this.format === 'raw') {
@@ -133,6 +144,7 @@ export class Output {
       }
     }
     await flush();
+    task?.finish();
     return count;
   }
 

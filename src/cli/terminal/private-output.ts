@@ -35,7 +35,8 @@ export function protectOutput(command: Command, { stdout: { fd }, stderr }: Io):
   );
 }
 
-function pathOf(command: Command): readonly string[] {
+/** Returns the words that select a command, such as `snapshot` and `save`. */
+export function pathOf(command: Command): readonly string[] {
   return command.parent === null ? [] : [...pathOf(command.parent), command.name()];
 }
 

@@ -1,29 +1,30 @@
 /** One step of a command, and how far it is. */
-import { formatSize } from '../../base/format.ts';
+import { formatDuration, formatSize } from '../../base/format.ts';
 import { escapeControlCharacters } from '../../base/printable.ts';
+import type { ProgressStep } from '../../base/progress-step.ts';
 
-export interface TaskOptions {
-  /** What the command is doing, such as `importing`. It must fit after "stopped while". */
-  readonly label: string;
-  /** What is counted, in the plural, such as `keys`. `bytes` are shown as sizes. Omit it for a wait. */
-  readonly unit?: string | undefined;
-  /** Omit it if it is unknown. */
-  readonly total?: number | undefined;
+export interface TaskOptions extends Omit<ProgressStep, 'done'> {
+  /** Finds the total, if that has a cost. It is called only once the task is shown. */
+  readonly countTotal?: () => Promise<number>;
 }
 
 export class ProgressTask implements Disposable {
   readonly label: string;
   readonly unit: string | undefined;
+  detail: string | undefined;
   readonly #startedAtMs = performance.now();
   readonly #onChange: () => void;
+  #countTotal: TaskOptions['countTotal'];
   #done = 0;
   #total: number | undefined;
   #state: 'running' | 'left' | 'finished' = 'running';
 
-  constructor({ label, unit, total }: TaskOptions, onChange: () => void) {
+  constructor({ label, unit, total, detail, countTotal }: TaskOptions, onChange: () => void) {
     this.label = label;
     this.unit = unit;
+    this.detail = detail;
     this.#total = total;
+    this.#countTotal = countTotal;
     this.#onChange = onChange;
   }
 
@@ -59,6 +60,15 @@ export class ProgressTask implements Disposable {
     this.#onChange();
   }
 
+  markShown(): void {
+    // If counting fails, the task goes on without a total.
+    void this.#countTotal?.().then(
+      (total) => (this.#total = total),
+      () => {},
+    );
+    this.#countTotal = undefined;
+  }
+
   /** Ends the task as complete, so that a later failure is not attributed to it. */
   finish(): void {
     this.#state = 'finished';
@@ -75,14 +85,15 @@ export class ProgressTask implements Disposable {
   /** Returns, for example, `importing: 1,200 of 4,000 keys`. */
   describe(): string {
     const count = this.describeCount();
-    return escapeControlCharacters(count === '' ? this.label : `${this.label}: ${count}`);
+    return escapeControlCharacters(this.label) + (count === '' ? '' : `: ${count}`);
   }
 
-  /** Returns, for example, `1,200 of 4,000 keys`; for a wait, an empty string. */
+  /** Returns, for example, `1,200 of 4,000 keys`; for a wait, its detail, if any. */
   describeCount(): string {
     const { unit, done, total } = this;
-    if (unit === undefined) return '';
+    if (unit === undefined) return escapeControlCharacters(this.detail ?? '');
     const amounts = total === undefined ? [done] : [done, total];
+    if (unit === 'ms') return amounts.map((each) => formatDuration(each)).join(' of ');
     if (unit === 'bytes') return amounts.map((each) => formatSize(each)).join(' of ');
     return `${amounts.map((each) => each.toLocaleString('en-US')).join(' of ')} ${unit}`;
   }

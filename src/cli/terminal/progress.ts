@@ -7,8 +7,8 @@ import { ProgressTask, type TaskOptions } from './progress-task.ts';
 import { SharedTerminal } from './shared-terminal.ts';
 
 const REFRESH_MS = 200;
-/** A terminal that cannot rewrite a line gets a new one this often. */
-const PLAIN_LINE_MS = 5_000;
+/** Where a line cannot be rewritten, a new one is printed this often. */
+export const PLAIN_LINE_MS = 5_000;
 
 const byStderr = new WeakMap<OutputStream, Progress>();
 
@@ -44,6 +44,10 @@ export class Progress implements Disposable {
       clearInterval(timer);
       byStderr.delete(io.stderr);
     });
+  }
+
+  get hasTerminal(): boolean {
+    return this.#terminal !== null;
   }
 
   /** Starts a task, which is shown instead of the earlier ones until it is disposed of. */
@@ -83,12 +87,17 @@ export class Progress implements Disposable {
     };
   }
 
+  /** Keeps showing progress after output to a pipe. For binary data, which no reader prints. */
+  ignorePipe(): void {
+    this.#terminal?.ignorePipe();
+  }
+
   /** Ends all progress, and says how far the command got, unless it has failed too early for that to matter. */
   reportStop({ isInterrupted }: { readonly isInterrupted: boolean }): void {
-    const task = this.#tasks.findLast(({ isFinished, unit }) => !isFinished && unit !== undefined);
+    const task = this.#tasks.findLast((each) => !each.isFinished && each.describeCount() !== '');
     this[Symbol.dispose]();
     if (task === undefined || !(isInterrupted || (this.#hasShown && task.done > 0))) return;
-    this.#terminal?.stream.write(`stopped while ${task.describe()}\n`);
+    this.#terminal?.printLine(`stopped while ${task.describe()}`);
   }
 
   [Symbol.dispose](): void {
@@ -100,13 +109,15 @@ export class Progress implements Disposable {
   #refresh(): void {
     const terminal = this.#terminal;
     if (terminal === null || this.#cleanup.disposed || performance.now() < this.#refreshAtMs) return;
+    this.#refreshAtMs = performance.now() + REFRESH_MS / 2;
     const task = this.#tasks.findLast(({ isRunning }) => isRunning);
-    if (task === undefined || this.#pauses > 0 || !terminal.isFree) return;
-    this.#refreshAtMs = performance.now() + (this.#isDumb ? PLAIN_LINE_MS : REFRESH_MS / 2);
+    if (task === undefined || this.#pauses > 0 || !terminal.isFree) return this.#hide();
+    task.markShown();
     this.#hasShown = true;
     markProgressShown();
     if (this.#isDumb) {
-      terminal.stream.write(`${task.describe()}\n`);
+      this.#refreshAtMs = performance.now() + PLAIN_LINE_MS;
+      terminal.printLine(task.describe());
     } else if (this.#library === null) {
       void import('./progress-bar.ts').then((library) => (this.#library = library));
     } else if (this.#bar?.task === task) {

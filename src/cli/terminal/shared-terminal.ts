@@ -1,5 +1,5 @@
 /** Tells when progress may use the terminal, on which the command also prints its output and notices. */
-import { fstatSync } from 'node:fs';
+import { fstatSync, readFileSync } from 'node:fs';
 import { Writable } from 'node:stream';
 
 import type { Io, OutputStream } from './io.ts';
@@ -14,7 +14,7 @@ export class SharedTerminal implements Disposable {
   readonly #restore = new DisposableStack();
   #lastWriteAtMs = performance.now();
   #isAtLineStart = true;
-  #hasPiped = false;
+  #pipe: 'unused' | 'used' | 'ignored' = 'unused';
 
   /**
    * Calls `beforeWrite` before anything else reaches the terminal. The streams themselves are intercepted, so
@@ -41,15 +41,27 @@ export class SharedTerminal implements Disposable {
       this.#intercept(stdout, onPrint);
     } else if (isPipe(stdout)) {
       this.#intercept(stdout, () => {
+        if (this.#pipe !== 'unused') return;
         beforeWrite();
-        this.#hasPiped = true;
+        this.#pipe = 'used';
       });
     }
   }
 
   /** False also after output to a pipe, because its reader, such as `less`, may print at any time. */
   get isFree(): boolean {
-    return this.#isAtLineStart && !this.#hasPiped && performance.now() - this.#lastWriteAtMs >= QUIET_MS;
+    const isQuiet = this.#isAtLineStart && performance.now() - this.#lastWriteAtMs >= QUIET_MS;
+    return isQuiet && this.#pipe !== 'used' && !isBackgroundJob();
+  }
+
+  ignorePipe(): void {
+    this.#pipe = 'ignored';
+  }
+
+  /** Prints a line of progress that stays. It overwrites the `^C` that the terminal may have echoed. */
+  printLine(line: string): void {
+    this.stream.write(`${this.#isAtLineStart ? '\r' : '\n'}${line}\n`);
+    this.#isAtLineStart = true;
   }
 
   /** Notes that the user has finished a line of input, whose echo this process does not see. */
@@ -79,4 +91,15 @@ function isPipe({ fd }: OutputStream): boolean {
   const file = fstatSync(fd);
   // Some shells connect commands with sockets.
   return file.isFIFO() || file.isSocket();
+}
+
+/** Whether the shell has given the terminal to another job, as after `&`. Only Linux tells. */
+function isBackgroundJob(): boolean {
+  try {
+    const fields = readFileSync('/proc/self/stat', 'latin1').split(') ').at(-1) ?? '';
+    const [, , group, , , foregroundGroup] = fields.split(' ');
+    return foregroundGroup !== '-1' && foregroundGroup !== group;
+  } catch {
+    return false;
+  }
 }

@@ -7,6 +7,8 @@
  *   log files   ├──┼──┼──┼──┼──┼──┤    gap    ├──┼──┼─
  *   ranges      └─────────────────┘           └───────┘
  */
+
+import type { ProgressStep } from '../../base/progress-step.ts';
 import type { Revision } from '../../kv/index.ts';
 import type { TermRun } from '../../raft/contract/types.ts';
 import { type ArchivePosition, isSamePosition, snapshotEndPosition } from '../../server/recovery/log-page.ts';
@@ -67,6 +69,8 @@ export interface CatalogOptions {
   /** The only files to read. By default, all in the directory. */
   readonly names?: readonly string[];
   readonly interrupt?: AbortSignal | undefined;
+  /** Called with the number of files that are read. */
+  readonly onStep?: (step: ProgressStep) => void;
 }
 
 export async function readCatalog(dir: ArchiveDirectory, options: CatalogOptions): Promise<ArchiveCatalog> {
@@ -80,7 +84,12 @@ export async function readCatalog(dir: ArchiveDirectory, options: CatalogOptions
     // The job may have deleted the file since the directory was listed.
     if ((await dir.list()).includes(name)) corruption.push({ name, error });
   };
-  for (const name of snapshot === undefined ? filterFilesByKind(names, 'snapshot') : [snapshot]) {
+  const snapshotNames = snapshot === undefined ? filterFilesByKind(names, 'snapshot') : [snapshot];
+  const logNames = filterFilesByKind(names, 'log', 'log.open');
+  const total = snapshotNames.length + logNames.length;
+  const report = (done: number): void => options.onStep?.({ label: 'checking', unit: 'files', done, total });
+  for (const [at, name] of snapshotNames.entries()) {
+    report(at);
     try {
       await using backup = await dir.openSnapshot(name);
       if (check === 'every byte') await backup.check(() => interrupt?.throwIfAborted());
@@ -91,7 +100,8 @@ export async function readCatalog(dir: ArchiveDirectory, options: CatalogOptions
     }
   }
   const closed = new Set(filterFilesByKind(names, 'log'));
-  for (const name of filterFilesByKind(names, 'log', 'log.open')) {
+  for (const [at, name] of logNames.entries()) {
+    report(snapshotNames.length + at);
     interrupt?.throwIfAborted();
     // A copy of the directory may have a file under both of its names.
     if (!closed.has(name) && closed.has(finalizedLogFileName(name))) continue;
@@ -105,6 +115,7 @@ export async function readCatalog(dir: ArchiveDirectory, options: CatalogOptions
       await noteFailure(name, error);
     }
   }
+  report(total);
   // The job deletes a snapshot before its log files. So those are not missed if it did that during this call.
   const left = new Set(await dir.list());
   const found = { snapshots: snapshots.filter(({ name }) => left.has(name)), logs, corruption };

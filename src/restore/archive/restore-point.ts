@@ -106,7 +106,13 @@ async function loadFromCatalog(
   try {
     await replay(dir, plan, machine, (entry, page) => {
       lastPage = page;
-      options.state.progress?.(`replaying the log, revision ${machine.revision} of ${plan.minRevision}`);
+      const step = {
+        label: 'replaying the log',
+        unit: 'revisions',
+        done: machine.revision - base.revision,
+        total: plan.minRevision - base.revision,
+      };
+      options.state.progress?.(`${step.label}, revision ${machine.revision} of ${plan.minRevision}`, step);
       options.interrupt?.throwIfAborted();
       last = { index: entry.index, term: entry.term };
       if (entry.kind !== 'membership') return;

@@ -132,7 +132,7 @@ function sharedIndexOf(
 async function revisionAt(directory: OfflineDirectory, index: LogIndex | null): Promise<Revision | null> {
   if (index === null) return null;
   try {
-    const { machine } = await replayDirectory(directory, true, index);
+    const { machine } = await replayDirectory(directory, true, { through: index });
     const { appliedIndex, revision } = machine;
     machine.close();
     return appliedIndex === index ? revision : null;

@@ -4,6 +4,7 @@
  */
 import { tmpdir } from 'node:os';
 
+import type { ProgressStep } from '../../base/progress-step.ts';
 import type { StateMachine } from '../../kv/index.ts';
 import type { LogPosition } from '../../raft/contract/types.ts';
 import { applyEntry, restoreState } from '../../server/maintenance/snapshots/restore.ts';
@@ -19,6 +20,12 @@ import { offlineStateOptions } from './offline-state.ts';
 
 const LOG_END = Number.MAX_SAFE_INTEGER;
 
+export interface ReplayOptions {
+  /** Snapshots and entries after this index are ignored. */
+  readonly through?: number;
+  readonly onStep?: (step: ProgressStep) => void;
+}
+
 export interface ReplayResult {
   readonly machine: StateMachine;
   /** The last index of the snapshot; 0 if there was none. */
@@ -33,12 +40,12 @@ export interface ReplayResult {
 /**
  * Loads the newest snapshot and applies the log up to the known commit index, or to its end if
  * `includeUncommitted` is true. Rejects with REPAIRING if there is no usable snapshot and the log does not
- * begin at the first entry. Snapshots and entries after the index `through` are ignored.
+ * begin at the first entry.
  */
 export async function replayDirectory(
   directory: OfflineDirectory,
   includeUncommitted: boolean,
-  through: number = LOG_END,
+  { through = LOG_END, onStep }: ReplayOptions = {},
 ): Promise<ReplayResult> {
   const corruption: string[] = [];
   const warn = (message: string): void => void corruption.push(message);
@@ -59,7 +66,11 @@ export async function replayDirectory(
   const { machine, last } = await restoreState(
     snapshots,
     state?.base.index ?? 0,
-    { ...offlineStateOptions(tmpdir()), genesis: identity?.genesis ?? null },
+    {
+      ...offlineStateOptions(tmpdir()),
+      genesis: identity?.genesis ?? null,
+      progress: (_line, step) => onStep?.(step),
+    },
     warn,
   );
   // If the snapshot conflicts with the log, the node had fetched the snapshot from a peer to replace that
@@ -74,14 +85,12 @@ export async function replayDirectory(
     };
   }
   const committedIndex = Math.max(last.index, state?.commitHint ?? 0);
-  const broken = await applyLog(
-    engine,
-    await readEarlierLog(directory, identity),
-    machine,
-    Math.min(through, includeUncommitted ? LOG_END : committedIndex),
+  const lastIndex = Math.max(last.index, state?.end.index ?? 0);
+  const to = Math.min(through, includeUncommitted ? LOG_END : committedIndex);
+  const broken = await applyLog(engine, await readEarlierLog(directory, identity), machine, to, () =>
+    onStep?.(replayStep(last.index, machine.appliedIndex, Math.min(to, lastIndex))),
   );
   if (broken !== null) warn(broken);
-  const lastIndex = Math.max(last.index, state?.end.index ?? 0);
   return { machine, snapshotIndex: last.index, committedIndex, lastIndex, corruption };
 }
 
@@ -94,6 +103,11 @@ export async function conflictsWithLog({ index, term }: LogPosition, log: KeyVal
     if (piece.kind === 'entry') return piece.entry.term !== term;
   }
   return false;
+}
+
+/** Describes a replay of the entries after the index `from`, which has reached `applied`. */
+export function replayStep(from: number, applied: number, to: number): ProgressStep {
+  return { label: 'replaying the log', unit: 'entries', done: applied - from, total: to - from };
 }
 
 async function readStateRecord(engine: KeyValueEngine): Promise<StateRecord | null> {
@@ -109,12 +123,14 @@ async function applyLog(
   earlierLog: EarlierLog | undefined,
   machine: StateMachine,
   to: number,
+  onApplied: () => void,
 ): Promise<string | null> {
   for await (const piece of walkLog(engine, machine.appliedIndex + 1, to)) {
     if (piece.kind === 'corruption') return `index ${piece.index}: ${piece.what}`;
     const { entry } = piece;
     if (entry.index !== machine.appliedIndex + 1) return `index ${machine.appliedIndex + 1} is missing`;
     applyEntry(machine, nameRules(entry, earlierLog));
+    onApplied();
   }
   const isShort = to !== LOG_END && machine.appliedIndex < to;
   return isShort ? `the log ends at index ${machine.appliedIndex}` : null;

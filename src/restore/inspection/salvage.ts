@@ -6,6 +6,7 @@
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 
+import type { ProgressStep } from '../../base/progress-step.ts';
 import type { StateMachine } from '../../kv/index.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
 import { genesisMembership } from '../../server/cluster/members/genesis-members.ts';
@@ -36,7 +37,7 @@ import {
   readEarlierLog,
   readIdentity,
 } from './offline-directory.ts';
-import { conflictsWithLog } from './replay.ts';
+import { conflictsWithLog, replayStep } from './replay.ts';
 import { applyNewerStoredRules } from './stored-rules.ts';
 
 /** Stands for the id of a cluster whose identity file and snapshots are lost. */
@@ -89,6 +90,7 @@ export async function salvageState(
   directory: OfflineDirectory,
   options: StateOptions,
   interrupt: AbortSignal,
+  onStep: (step: ProgressStep) => void = () => {},
 ): Promise<SalvagedState> {
   const identity = await readIdentity(directory).catch(nullIfDataLoss);
   if (identity !== null && identity.distrusted !== null) {
@@ -106,7 +108,7 @@ export async function salvageState(
     ignoredCorruption.push(text),
   );
   try {
-    const { prefix, state, losses } = await salvageLog(directory, identity, snapshot, interrupt);
+    const { prefix, state, losses } = await salvageLog(directory, identity, snapshot, interrupt, onStep);
     const { machine, ...origin } = prefix;
     if (origin.last.index === 0) losses.push(await describeEmptyResult(directory, losses));
     // An unreadable snapshot may hold the missing writes.
@@ -169,6 +171,7 @@ async function salvageLog(
   identity: IdentityRecord | null,
   snapshot: Prefix,
   interrupt: AbortSignal,
+  onStep: (step: ProgressStep) => void,
 ): Promise<{ readonly prefix: Prefix; readonly state: StateRecord | null; readonly losses: string[] }> {
   const engine = await directory.openCorruptLog();
   const found = await readState(engine);
@@ -199,10 +202,13 @@ async function salvageLog(
   // A snapshot from a peer supersedes a conflicting log, whose later entries were never committed.
   const isSuperseded = await conflictsWithLog(snapshot.last, engine);
   const earlierLog = await readEarlierLog(directory, identity);
-  const prefix = isSuperseded ? snapshot : await applyIntactEntries(engine, earlierLog, snapshot, interrupt);
   const endIndex = isSuperseded
     ? (state?.commitHint ?? 0)
     : Math.max(state?.end.index ?? 0, watermark?.end.index ?? 0);
+  const onApplied = (index: LogIndex): void => onStep(replayStep(snapshot.last.index, index, endIndex));
+  const prefix = isSuperseded
+    ? snapshot
+    : await applyIntactEntries(engine, earlierLog, snapshot, interrupt, onApplied);
   if (prefix.last.index < endIndex) {
     losses.push(
       `log entries ${prefix.last.index + 1} to ${endIndex}, and any later ones, cannot be recovered; each may hold many writes`,
@@ -216,6 +222,7 @@ async function applyIntactEntries(
   earlierLog: EarlierLog | undefined,
   from: Prefix,
   interrupt: AbortSignal,
+  onApplied: (index: LogIndex) => void,
 ): Promise<Prefix> {
   let { last, membership } = from;
   for await (const item of walkLog(engine, last.index + 1)) {
@@ -224,6 +231,7 @@ async function applyIntactEntries(
     const { entry } = item;
     if (entry.index !== last.index + 1 || entry.term < last.term) break;
     applyEntry(from.machine, nameRules(entry, earlierLog));
+    onApplied(entry.index);
     last = { index: entry.index, term: entry.term };
     if (entry.kind === 'membership') membership = entry.membership;
   }

@@ -1,5 +1,6 @@
 /** Writes the first snapshot of a new cluster, to the data directories of all its members at once. */
 import { invariant } from '../../base/assert.ts';
+import type { ProgressListener } from '../../base/progress-step.ts';
 import type { StateCapture, StateRow } from '../../kv/index.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
 import {
@@ -19,7 +20,7 @@ export interface InitialSnapshotOptions {
   readonly randomBytes: (count: number) => Uint8Array;
   readonly interrupt?: AbortSignal | undefined;
   /** Called with a line that says how far the restore has come. */
-  readonly progress?: ((line: string) => void) | undefined;
+  readonly progress?: ProgressListener | undefined;
 }
 
 /** Calls must not overlap. Disposing of it waits for the write in progress. */
@@ -62,7 +63,8 @@ export class InitialSnapshot implements AsyncDisposable {
       if (batch === null) continue;
       await this.append(batch);
       bytes += batch.length;
-      if (bytes >= 2 ** 20) progress?.(`writing the new snapshot, ${Math.floor(bytes / 2 ** 20)} MiB`);
+      const step = { label: 'writing the new snapshot', unit: 'bytes', done: bytes };
+      if (bytes >= 2 ** 20) progress?.(`${step.label}, ${Math.floor(bytes / 2 ** 20)} MiB`, step);
     }
   }
 

@@ -13,6 +13,8 @@ import { RunningCommand } from '../cli/cli-process.ts';
 
 const TERMINAL = path.join(import.meta.dirname, '../cli/terminal.ts');
 const PROMPT = 'quorate> ';
+const ESC = '\u001B';
+const ERASED_PROGRESS = new RegExp(String.raw`${ESC}\[1G[^${ESC}\n]*${ESC}\[0K`, 'gu');
 
 /** Hands out the code blocks of a page in their written order, so that a test cannot skip or reorder any. */
 export class CodeBlocks {
@@ -117,5 +119,7 @@ export interface DemoShell {
 }
 
 function plainText(output: string): string {
-  return stripVTControlCharacters(output).replaceAll('\r', '').trim();
+  // On a busy machine, any command may show its progress for a moment.
+  const withoutProgress = output.replaceAll(ERASED_PROGRESS, '');
+  return stripVTControlCharacters(withoutProgress).replaceAll('\r', '').trim();
 }

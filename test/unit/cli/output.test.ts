@@ -8,6 +8,7 @@ import { removeInBatches } from '../../../src/cli/terminal/filter-and-remove.ts'
 import { formatError } from '../../../src/cli/terminal/format-error.ts';
 import type { OutputFormat, OutputRow } from '../../../src/cli/terminal/output.ts';
 import { Output } from '../../../src/cli/terminal/output.ts';
+import { Progress } from '../../../src/cli/terminal/progress.ts';
 import { columnWidths, formatTableRow } from '../../../src/cli/terminal/table.ts';
 import { bytesToJson } from '../../../src/wire/bytes/json-bytes.ts';
 import type { ErrorCode } from '../../../src/wire/errors.ts';
@@ -189,6 +190,7 @@ test.for([
       new Set<number>(removable).has(id)
         ? Promise.resolve(true)
         : Promise.reject(new QuorateError('NO_QUORUM', 'no leader'));
-    await expect(removeInBatches(Readable.from([1, 2]), remove)).rejects.toMatchObject({ outcome });
+    using task = new Progress().start({ label: 'removing' });
+    await expect(removeInBatches(Readable.from([1, 2]), remove, task)).rejects.toMatchObject({ outcome });
   },
 );

@@ -59,10 +59,9 @@ test('a download that breaks after its last byte leaves no valid snapshot on sta
   expect(await runCli(['snapshot', 'verify', '-'], fakeIo({ input: io.captured.outBytes() }))).toBe(7);
 });
 
-test('a slow save shows its progress', async () => {
+test('a slow save logs its progress if there is no terminal', async () => {
   const whole = await savedToStandardOutput();
   const io = fakeIo();
-  Object.assign(io.stderr, { isTTY: true });
   async function* download(): AsyncGenerator<Uint8Array> {
     await expect.poll(io.captured.err, { timeout: 10_000 }).toContain('creating the snapshot');
     yield whole;

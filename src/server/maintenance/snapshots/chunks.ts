@@ -1,5 +1,6 @@
 /** Converts a state into the chunks of a snapshot, and back. A row may be divided between two chunks. */
 
+import type { ProgressListener } from '../../../base/progress-step.ts';
 import type { StateLimits } from '../../../kv/cost/limits.ts';
 import { type StateMachine, StateRestorer, type StateRow } from '../../../kv/index.ts';
 import type { MemoryOptions } from '../../../kv/rows/memory-options.ts';
@@ -35,6 +36,7 @@ export class SnapshotDecoder {
   readonly #restorer: StateRestorer;
   readonly #progress: StateOptions['progress'];
   #chunkCount = 0;
+  #bytes = 0;
 
   constructor(manifest: SnapshotManifest, { stateLimits, newMemory, progress }: StateOptions) {
     this.#progress = progress;
@@ -48,9 +50,11 @@ export class SnapshotDecoder {
       for (const row of this.#reader.push(chunk)) this.#restorer.add(row);
     });
     this.#chunkCount += 1;
-    this.#progress?.(
-      `loading the snapshot, ${Math.floor((100 * this.#chunkCount) / this.#manifest.chunks.length)} %`,
-    );
+    this.#bytes += chunk.length;
+    const { chunks, bytes: total } = this.#manifest;
+    const label = 'loading the snapshot';
+    const line = `${label}, ${Math.floor((100 * this.#chunkCount) / chunks.length)} %`;
+    this.#progress?.(line, { label, unit: 'bytes', done: this.#bytes, total });
   }
 
   /**
@@ -99,6 +103,6 @@ export interface StateOptions {
    * values that do not fit into memory.
    */
   newMemory(this: void): MemoryOptions;
-  /** Called for each chunk or archived entry with a line that says how much of the state is loaded. */
-  readonly progress?: ((line: string) => void) | undefined;
+  /** Called for each chunk, and for each entry that an offline command replays. */
+  readonly progress?: ProgressListener | undefined;
 }
