@@ -6,6 +6,7 @@ import { realpath } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import type { Writable } from 'node:stream';
+import { setImmediate } from 'node:timers/promises';
 
 import type { ProgressListener } from '../../base/progress-step.ts';
 import { encodeStateAsBackup } from '../../restore/backups/backup-of-state.ts';
@@ -14,6 +15,7 @@ import { offlineStateOptions, withScratchFile } from '../../restore/inspection/o
 import { type SalvagedState, salvageState } from '../../restore/inspection/salvage.ts';
 import type { StateOptions } from '../../server/maintenance/snapshots/chunks.ts';
 import type { Output } from '../terminal/output.ts';
+import { progressOf } from '../terminal/progress.ts';
 import { LOG_DELAY_MS, LoggedSteps } from '../terminal/progress-steps.ts';
 import { invalidOutputError } from '../terminal/replace-file.ts';
 import { type SnapshotTarget, saveAtomically } from './atomic-save.ts';
@@ -46,11 +48,7 @@ export async function saveFromDataDirectory(
       const copy = await salvageDataDirectory(source, options, stderr);
       try {
         description = describeContents(copy);
-        return await writeSnapshotFile(
-          destination,
-          stopOnAbort(encodeStateAsBackup(copy.machine, copy.origin), interrupt),
-          stderr,
-        );
+        return await writeSnapshotFile(destination, encodeInterruptibly(copy, stderr, interrupt), stderr);
       } finally {
         copy.machine.close();
       }
@@ -66,7 +64,7 @@ export async function saveDataDirectoryToStandardOutput(
 ): Promise<void> {
   const copy = await salvageDataDirectory(source, offlineStateOptions(tmpdir()), stderr);
   try {
-    await output.write(stopOnAbort(encodeStateAsBackup(copy.machine, copy.origin), source.interrupt));
+    await output.write(encodeInterruptibly(copy, stderr, source.interrupt));
     stderr.write(describeContents(copy));
   } finally {
     copy.machine.close();
@@ -122,11 +120,20 @@ function describeContents(salvaged: SalvagedState): string {
   return lines.map((line) => `${line}\n`).join('');
 }
 
-async function* stopOnAbort(
-  pieces: AsyncIterable<Uint8Array>,
+async function* encodeInterruptibly(
+  { machine, origin }: SalvagedState,
+  stderr: Writable,
   interrupt: AbortSignal,
 ): AsyncGenerator<Uint8Array> {
+  using task = progressOf(stderr).start({ label: 'computing checksums', unit: 'bytes' });
+  const pieces = encodeStateAsBackup(machine, origin, async (bytes) => {
+    task.update(bytes);
+    // This pass has no I/O, so signals would have to wait for its end.
+    await setImmediate();
+    interrupt.throwIfAborted();
+  });
   for await (const piece of pieces) {
+    task.finish();
     interrupt.throwIfAborted();
     yield piece;
   }

@@ -11,7 +11,7 @@ import { SNAPSHOT_CHUNK_BYTES } from '../../storage/index.ts';
 /**
  * Yields the backup file in pieces. A piece is valid only until the next one is requested. The state is
  * encoded twice: first to compute the checksums for the manifest at the start of the file, then to yield the
- * chunks.
+ * chunks. `onChecksummed` is awaited after each chunk of the first pass, with the size so far.
  */
 export async function* encodeStateAsBackup(
   machine: StateMachine,
@@ -19,12 +19,14 @@ export async function* encodeStateAsBackup(
     BackupManifest,
     'stateAtMs' | 'clusterId' | 'originalClusters' | 'last' | 'term' | 'membership'
   >,
+  onChecksummed?: (bytes: number) => Promise<void>,
 ): AsyncGenerator<Uint8Array> {
   const chunks: number[] = [];
   let bytes = 0;
   for (const chunk of stateChunks(machine)) {
     chunks.push(crc32(chunk));
     bytes += chunk.length;
+    await onChecksummed?.(bytes);
   }
   const { clusterTimeMs, revision, history } = machine;
   const manifest = {

@@ -6,7 +6,7 @@
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 
-import type { ProgressStep } from '../../base/progress-step.ts';
+import type { ProgressListener, ProgressStep } from '../../base/progress-step.ts';
 import type { StateMachine } from '../../kv/index.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
 import { genesisMembership } from '../../server/cluster/members/genesis-members.ts';
@@ -104,7 +104,11 @@ export async function salvageState(
     ({ file, offset, what }) => `${file}, at byte ${offset}: ${what}`,
   );
   const genesis = identity?.genesis ?? null;
-  const { snapshot, readError } = await loadSnapshot(directory, { ...options, genesis }, (text) =>
+  const progress: ProgressListener = (line, step) => {
+    interrupt.throwIfAborted();
+    options.progress?.(line, step);
+  };
+  const { snapshot, readError } = await loadSnapshot(directory, { ...options, genesis, progress }, (text) =>
     ignoredCorruption.push(text),
   );
   try {

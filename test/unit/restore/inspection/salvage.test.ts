@@ -188,3 +188,10 @@ test('an interrupted inspection stops reading', async () => {
     name: 'AbortError',
   });
 });
+
+test('an interruption also stops the loading of a snapshot', async () => {
+  const dir = await survivorDirectory();
+  // This snapshot replaces the log, so no entry is replayed.
+  await change(dir, (directory) => snapshotAt(directory, LAST - 10, 2));
+  await expect(lastCopy(dir, AbortSignal.abort())).rejects.toMatchObject({ name: 'AbortError' });
+});
