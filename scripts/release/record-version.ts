@@ -55,7 +55,7 @@ try {
   const staging = path.join(cluster.backend.dir, 'recording');
   await mkdir(staging);
   await recordData(staging);
-  if (build === THIS_BUILD) await recordFormats(staging);
+  if (build === THIS_BUILD) await Promise.all([recordRestore(staging), recordFormats(staging)]);
   await writeFile(path.join(staging, CHECKSUMS_FILE), await checksumsOf(staging));
   await cp(staging, target, { recursive: true });
   process.stdout.write(`recorded ${path.relative(ROOT, target)}; commit it\n`);
@@ -71,8 +71,11 @@ async function recordData(dir: string) {
   const archive = path.join(cluster.backend.dir, 'archive');
   // The job's first backup is the only snapshot of the nodes, so they replay the whole workload.
   await using job = await ArchiveJob.start(build, archive, endpoints);
+  const start = await agreedState(nodes);
   const restorePoint = await runWorkload(cluster, build);
-  const { contents, ...report } = await reportOf(await cluster.connect(), n1);
+  const db = await cluster.connect();
+  const { contents, ...report } = await reportOf(db, n1);
+  await db.close();
   await runQuorate(build, 'export', at('keys.jsonl'), '--endpoints', endpoints);
   await job.stop();
   const { level, appliedIndex, revision } = await agreedState(nodes);
@@ -81,13 +84,34 @@ async function recordData(dir: string) {
   for (const { id, dataDir } of nodes) await pack(dataDir, at(dataFileOf(id)));
   // A node's status has only a hash of the digest.
   const replayed = await runQuorate(build, 'inspect', 'state', n1.dataDir, '--uncommitted', '-o', 'json');
-  const { digest, ...reached } = JSON.parse(replayed);
+  const { digest, snapshotIndex, ...reached } = JSON.parse(replayed);
   assert.partialDeepStrictEqual(reached, { appliedIndex, revision });
+  assert(snapshotIndex <= start.appliedIndex, 'a snapshot hides a part of the workload');
   await pack(archive, at('archive.tar.gz'));
   await runQuorate(build, 'snapshot', 'save', at('backup.snapshot'), '--data', n1.dataDir);
   await write(at('contents.json'), contents);
-  const state: RecordedState = { level, appliedIndex, revision, digest, ...report, restorePoint };
+  const state: RecordedState = {
+    level,
+    snapshotIndex,
+    appliedIndex,
+    revision,
+    digest,
+    ...report,
+    restorePoint,
+  };
   await write(at(STATE_FILE), state);
+}
+
+/** Loading a restored directory repeats the steps of the restore, so their result is a format too. */
+async function recordRestore(dir: string) {
+  const { dir: scratch, peers } = cluster.backend;
+  const output = path.join(scratch, 'restored');
+  const flags = ['--cluster', 'restored', '--peers', peers, '--dir', output];
+  await runQuorate(build, 'snapshot', 'restore', path.join(dir, 'backup.snapshot'), ...flags);
+  const data = path.join(output, 'n1');
+  await pack(data, path.join(dir, 'restored.tar.gz'));
+  const { revision, digest } = JSON.parse(await runQuorate(build, 'inspect', 'state', data, '-o', 'json'));
+  await write(path.join(dir, 'restored.json'), { revision, digest });
 }
 
 async function recordFormats(dir: string) {

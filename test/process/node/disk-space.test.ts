@@ -46,6 +46,35 @@ test('on small disks, the history of a large value is compacted before a write i
   await expect(db.get('large', { atRevision: revision })).rejects.toMatchObject({ code: 'COMPACTED' });
 });
 
+// Guarantees: QUEUE-16
+test('a full store pauses and resumes a queue, and records that the job of a schedule is dead', async () => {
+  await using disks = await ClusterOnDisks.start('--disk-reserve-bytes', String(RESERVE));
+  const { cluster } = disks;
+  const db = await cluster.connect();
+  const queue = db.queue('payments');
+  await queue.schedule('yearly', { cron: '@yearly' }, 'a');
+  await queue.runSchedule('yearly');
+  for (const node of cluster.nodes) await disks.diskOf(node).leaveFree(SHORT);
+  await waitFor(
+    'a full store',
+    async () => (await cluster.status(await cluster.leader())).lowDiskMembers.length === 3 || undefined,
+  );
+  await rejectsPuts(cluster, db);
+
+  expect([await queue.pause(), await db.queue('empty').pause()]).toEqual([true, true]);
+  const taken = queue.take();
+  await waitFor(
+    'an idle worker',
+    async () => (await db.count({ prefix: '~queue/payments#idle/' })) || undefined,
+  );
+  const doctor = await quorate(['doctor', '--endpoints', cluster.endpoints]);
+  expect(doctor.out).toContain('queue "payments" is paused; waiting jobs: 1');
+  await queue.resume();
+  await (await taken).fail('declined', { retry: false });
+  expect(await Array.fromAsync(queue.schedules())).toMatchObject([{ lastRun: { status: 'dead' } }]);
+  expect(await queue.retryDeadLetters()).toBe(1);
+});
+
 // Guarantees: SAFETY-8
 testOverTrials(
   'one, two and then three disks fill up: no acknowledged write is lost, deletes work, and puts resume by themselves',

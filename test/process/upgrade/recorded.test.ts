@@ -81,10 +81,10 @@ describe.each(OF_WORKLOAD)('the log of %s', (name) => {
   });
 
   test('replays to the digest that its version computed', async () => {
-    const { appliedIndex, revision, digest } = await recording.state();
+    const { snapshotIndex = 0, appliedIndex, revision, digest } = await recording.state();
     const data = await recording.unpacked('data.tar.gz');
     const { out, err } = await quorate(['inspect', 'state', data, '--uncommitted', '-o', 'json']);
-    expect(JSON.parse(out), err).toMatchObject({ snapshotIndex: 0, appliedIndex, revision, digest });
+    expect(JSON.parse(out), err).toMatchObject({ snapshotIndex, appliedIndex, revision, digest });
   });
 
   test('gives three nodes the same keys, history, leases, jobs, fences, users and members', async () => {
@@ -130,7 +130,13 @@ describe.each(recordings())('the files recorded from %s', (name) => {
     async (kind) => {
       const source =
         kind === 'a backup' ? recording.at('backup.snapshot') : await recording.unpacked('archive.tar.gz');
-      expect(await restoredEntries(source)).toEqual((await recording.contents()).entries);
+      // From level 0.4 on, `--preserve-ttls` rewrites the state of a job with a `runAt`, to give it a delay.
+      const expected = (await recording.contents()).entries.map((entry) =>
+        LEVELS.indexOf(name) > 0 && entry.key.includes('#delayed/')
+          ? { ...entry, modRevision: expect.any(Number), version: expect.any(Number) }
+          : entry,
+      );
+      expect(await restoredEntries(source)).toEqual(expected);
     },
   );
 
@@ -145,13 +151,23 @@ describe.each(recordings())('the files recorded from %s', (name) => {
   });
 });
 
+test.each(LEVELS.filter((version) => version !== '0.3'))(
+  'a directory that %s has restored loads to the digest that it computed',
+  async (version) => {
+    const recording = new Recording(version);
+    const data = await recording.unpacked('restored.tar.gz');
+    const { out, err } = await quorate(['inspect', 'state', data, '-o', 'json']);
+    expect(JSON.parse(out), err).toMatchObject(await recording.json('restored.json'));
+  },
+);
+
 test.each(LEVELS)('this version decodes the messages and operations of %s', async (version) => {
   const formats = new Map([...FRAMES, ...OPERATION_FORMATS].map((format) => [format.title, format]));
   const undecoded = Object.entries(await new Recording(version).json('messages.json'))
     .filter(([title, hex]) => formats.get(title)?.decode(Buffer.from(String(hex), 'hex')) === undefined)
     .map(([title]) => title);
   // An envelope is the content of a log entry. Opening the recorded data directory decodes those.
-  expect(undecoded).toEqual(['envelope']);
+  expect(undecoded.filter((title) => !title.startsWith('envelope'))).toEqual([]);
 });
 
 /**

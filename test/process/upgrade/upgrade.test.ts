@@ -8,7 +8,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { beforeAll, expect, test, vi } from 'vitest';
 
-import type { connect } from '../../../src/client/index.ts';
+import { connect as connectSdk } from '../../../src/client/index.ts';
 import { fingerprint } from '../../property/storage/corrupt-files.ts';
 import { type Cluster, type Database, type LocalNode, startCluster } from '../../support/cluster.ts';
 import { waitFor } from '../../support/harness/wait-for.ts';
@@ -88,6 +88,40 @@ test('no call of either SDK fails while two nodes are upgraded and rolled back, 
   expect(await fingerprint(n1.dataDir)).toEqual(before);
   await n1.start();
   await agreedState(nodes);
+});
+
+// Guarantees: QUEUE-16
+test('a queue can be paused from level 0.4 on, and a worker of 0.3 obeys that through a failover', async () => {
+  await using cluster = await startCluster({ main: old.main });
+  const db = await cluster.connect();
+  const queue = db.queue('payments');
+  for (const node of cluster.nodes.slice(1)) await replace(cluster, node, THIS_BUILD);
+  await using atNewNode = await connectSdk(cluster.node('n2').client, { discover: false });
+  await expect(atNewNode.queue('payments').pause()).rejects.toMatchObject({ code: 'PROTOCOL_MISMATCH' });
+  await replace(cluster, cluster.node('n1'), THIS_BUILD);
+  await untilLevel(cluster.nodes, LEVEL);
+
+  await queue.pause();
+  await queue.schedule('yearly', { cron: '@yearly' }, 'report');
+  await queue.runSchedule('yearly');
+  await using oldDb = await connectOldSdk(cluster);
+  const stop = new AbortController();
+  const attempts: number[] = [];
+  const working = oldDb.queue('payments').work((job) => attempts.push(job.attempt), { signal: stop.signal });
+  await waitFor(
+    'an idle worker',
+    async () => (await db.count({ prefix: '~queue/payments#idle/' })) || undefined,
+  );
+  await killLeader(cluster);
+  await oldDb.queue('payments').push('payment');
+  expect([attempts, await queue.counts()]).toMatchObject([[], { waiting: 2, running: 0 }]);
+
+  await queue.resume();
+  await waitFor('both jobs to start', () => attempts.length === 2 || undefined);
+  stop.abort();
+  await working;
+  expect(attempts).toEqual([1, 1]);
+  expect(await Array.fromAsync(queue.schedules())).toMatchObject([{ lastRun: { status: 'done' } }]);
 });
 
 test('an archive restores to points before and after the change of level', async () => {
@@ -172,7 +206,9 @@ test('the SDKs of both versions share locks, elections and semaphores on a clust
 });
 
 async function connectOldSdk({ endpoints }: Cluster): Promise<Database> {
-  const sdk: { readonly connect: typeof connect } = await import(path.join(old.dir, 'dist/client/index.js'));
+  const sdk: { readonly connect: typeof connectSdk } = await import(
+    path.join(old.dir, 'dist/client/index.js')
+  );
   return await sdk.connect(endpoints);
 }
 

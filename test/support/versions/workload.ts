@@ -1,7 +1,7 @@
 /**
  * The writes of a recording. They use every operation, and reach each rule that has differed between two
  * versions, so that a log which replays by other rules gets another digest. Every earlier build in
- * earlier-builds.ts must accept them.
+ * earlier-builds.ts must accept them, except for `steerQueue`.
  */
 import assert from 'node:assert/strict';
 import type { Db } from 'quorate-kv';
@@ -14,7 +14,7 @@ import { waitFor } from '../harness/wait-for.ts';
 import { contentsOf } from '../store-contents.ts';
 import { WireClient } from '../wire-client.ts';
 import { type AppliedState, agreedState, type ClusterReport, type Contents } from './cluster-report.ts';
-import { type Checkout, runQuorate } from './earlier-builds.ts';
+import { type Checkout, runQuorate, THIS_BUILD } from './earlier-builds.ts';
 import { DAY_MS, ScriptedQueue, send, type Worker } from './scripted-queue.ts';
 
 /** Their product exceeds the 250,000 keys that a transaction may examine from directory format 9 on. */
@@ -38,6 +38,8 @@ export interface RestorePoint extends Pick<Contents, 'entries'> {
 export interface RecordedState extends Omit<AppliedState, 'leader'>, Omit<ClusterReport, 'contents'> {
   /** As `quorate inspect state` printed it for the whole log. */
   readonly digest: string;
+  /** The index of the nodes' snapshot, which precedes the workload. Absent if they have none. */
+  readonly snapshotIndex?: number;
   readonly restorePoint: RestorePoint;
 }
 
@@ -62,6 +64,7 @@ export async function runWorkload(cluster: Cluster, build: Checkout): Promise<Re
   // A write without a session would fail if its node did not know the new leader yet.
   await agreedState(cluster.alive);
   const restorePoint = await withWire(node, (wire) => workOnJobs(wire, db));
+  if (build === THIS_BUILD) await withWire(node, (wire) => steerQueue(wire, db));
   await db.put('text', 'third');
   await db.touch('counter', { ttlMs: DAY_MS });
   await db.txn({ do: [{ put: 'both', value: '1' }, { delete: 'bytes' }] });
@@ -242,4 +245,20 @@ async function workOnJobs(wire: WireClient, db: Db): Promise<RestorePoint> {
   );
   await queue.respondToWakeups();
   return restorePoint;
+}
+
+/** Uses what level 0.4 adds to queues: a pause with a worker that asks, and the last job of a schedule. */
+async function steerQueue(wire: WireClient, db: Db): Promise<void> {
+  const queue = new ScriptedQueue(db, wire, 'steered');
+  const steered = db.queue('steered');
+  // The next job of a real schedule would become due while the recording ages.
+  await db.put('~queue/steered#schedule/nightly', '');
+  await steered.pause();
+  await queue.push(2, { schedule: 'nightly', occurrenceMs: 1_800_000_000_000 });
+  const worker = await queue.addWorker();
+  await queue.take(worker);
+  await steered.resume();
+  await queue.take(worker);
+  await queue.take(worker, 0, ['dead', 'done']);
+  await steered.pause();
 }
