@@ -154,20 +154,21 @@ export async function scanKeys(db: Db, out: Output, prefix: string, flags: ScanF
   }
   const countTotal = async (): Promise<number> =>
     Math.min(await countKeys(), flags.limit ?? Number.POSITIVE_INFINITY);
-  const found = out.progress.track(db.scan(range, scanOptions(flags)), {
-    label: 'listing',
-    unit: 'keys',
-    countTotal,
-  });
-  await out.printMany(keysOnly ? KEY_COLUMNS : RECORD_COLUMNS, toEntryRows(found, keysOnly));
+  const found = db.scan(range, scanOptions(flags));
+  // `progress.track` would add a generator, which costs a tenth of the CPU time.
+  const rows = async function* (): AsyncGenerator<OutputRow> {
+    using task = out.progress.start({ label: 'listing', unit: 'keys', countTotal });
+    for await (const entry of found) {
+      yield keysOnly ? toKeyRow(entry) : toEntryRow(entry);
+      task.advance();
+    }
+    task.finish();
+  };
+  await out.printMany(keysOnly ? KEY_COLUMNS : RECORD_COLUMNS, rows());
 }
 
 const KEY_COLUMNS = ['KEY', 'REVISION', 'VERSION'];
 const RECORD_COLUMNS = ['KEY', 'VALUE', 'REVISION', 'VERSION'];
-
-async function* toEntryRows(entries: AsyncIterable<Entry>, keysOnly: boolean): AsyncGenerator<OutputRow> {
-  for await (const entry of entries) yield keysOnly ? toKeyRow(entry) : toEntryRow(entry);
-}
 
 function toEntryRow(entry: Entry): OutputRow {
   const key = entry.keyBytes;
