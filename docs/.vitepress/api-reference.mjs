@@ -11,6 +11,7 @@ const ENTRY_POINTS = new Map([
   ['client', 'quorate-kv'],
   ['server', 'quorate-kv/server'],
   ['testing', 'quorate-kv/testing'],
+  ['client/import', 'quorate-kv/import'],
   ['client/msgpack', 'quorate-kv/msgpack'],
   ['client/stores/express-session', 'quorate-kv/express-session'],
   ['client/stores/express-rate-limit', 'quorate-kv/express-rate-limit'],

@@ -8,4 +8,4 @@ export const STORES = ['express-session', 'express-rate-limit', 'keyv'];
  * The directories in `dist/client` whose `index.js` both packages export as a subpath, named after the
  * directory.
  */
-export const SUBPATH_DIRECTORIES = ['msgpack', ...STORES.map((name) => `stores/${name}`)];
+export const SUBPATH_DIRECTORIES = ['import', 'msgpack', ...STORES.map((name) => `stores/${name}`)];

@@ -82,13 +82,6 @@ export type { SessionStatus } from './engine/sessions/session-manager.ts';
 export type { EndpointStatus } from './engine/state/endpoint.ts';
 export type { WatchStatus } from './engine/watch-tracker.ts';
 export type { HistoryOptions, KeyHistory, KeyVersion } from './keyspace/history.ts';
-export type {
-  ImportEntries,
-  ImportEntry,
-  ImportOptions,
-  ImportProgress,
-  ImportResult,
-} from './keyspace/import-keys.ts';
 export type { Keyspace } from './keyspace/keyspace.ts';
 export type { RevertOptions, RevertResult } from './keyspace/revert.ts';
 export type { Transaction, TransactResult } from './keyspace/transact.ts';

@@ -24,6 +24,7 @@ import { Keyv } from 'keyv';
 import { connect, json, type Db, type Job, type PutOptions, type Queue } from 'quorate-kv';
 import { RateLimitStore } from 'quorate-kv/express-rate-limit';
 import { SessionStore } from 'quorate-kv/express-session';
+import { importKeys } from 'quorate-kv/import';
 import { KeyvStore } from 'quorate-kv/keyv';
 import { msgpack } from 'quorate-kv/msgpack';
 import { startNode } from 'quorate-kv/server';

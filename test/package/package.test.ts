@@ -122,6 +122,7 @@ test('only the public entry points can be imported', async () => {
     'quorate-kv',
     'quorate-kv/server',
     'quorate-kv/testing',
+    'quorate-kv/import',
     'quorate-kv/msgpack',
     'quorate-kv/package.json',
   ];

@@ -3,6 +3,7 @@ export const ENTRY_POINTS: readonly string[] = [
   '.',
   './server',
   './testing',
+  './import',
   './msgpack',
   './express-session',
   './express-rate-limit',

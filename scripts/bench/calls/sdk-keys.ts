@@ -1,5 +1,6 @@
 /** The SDK's calls on keys: reads, writes, transactions, watches and leases. */
 import assert from 'node:assert/strict';
+import { importKeys } from 'quorate-kv/import';
 
 import { type Call, fixed, sized } from './contract.ts';
 import { assertValue, assertValues, inGo, putItems, TTL_MS } from './steps.ts';
@@ -96,7 +97,7 @@ export const SDK_KEYS: readonly Call[] = [
   }),
   sized('importKeys', ['read', 'read', 'read', 'put'], async ({ db, key, items, timed }) => {
     const entries = items.map((item) => ({ key: item.key.slice(key.length + 1), value: item.value }));
-    await timed(() => db.namespace(`${key}/`).importKeys(entries, { prune: true }));
+    await timed(() => importKeys(db.namespace(`${key}/`), entries, { prune: true }));
     assert.equal(await db.count({ prefix: key }), items.length);
   }),
   sized(

@@ -83,8 +83,8 @@ export function addImportKeysCommand(parent: Command, io: Io, run: RunWithClient
     .addHelpText('after', FORMATS_HELP)
     .addHelpText('after', IMPORT_EXAMPLES)
     .action(async (file: string, flags: ImportFlags, command: Command) => {
-      const { importKeys } = await import('./import-keys.ts');
-      await run(command, (session) => importKeys(session, io, file, flags));
+      const { importFile } = await import('./import-keys.ts');
+      await run(command, (session) => importFile(session, io, file, flags));
     });
 }
 

@@ -3,7 +3,8 @@ import { formatSize } from '../../base/format.ts';
 import { shellQuote } from '../../base/printable.ts';
 import { FINAL_SEPARATOR } from '../../client/arguments/delete-ranges.ts';
 import { keyBytes } from '../../client/arguments/keys.ts';
-import type { ImportProgress, ImportResult, LockToken } from '../../client/index.ts';
+import { type ImportProgress, type ImportResult, importKeys } from '../../client/import/index.ts';
+import type { LockToken } from '../../client/index.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
 import type { CommandContext } from '../command/context.ts';
 import { KEY_CHANGE_COLUMNS, keyChangeRow } from '../keys/key-changes.ts';
@@ -25,7 +26,7 @@ export interface ImportFlags extends FormatFlags {
 /** A parser needs about a second for this much. */
 const SLOW_PARSE_BYTES = 4 * 1024 * 1024;
 
-export async function importKeys(
+export async function importFile(
   context: CommandContext,
   io: Io,
   name: string,
@@ -48,7 +49,7 @@ export async function importKeys(
     // The selection knows better than the SDK whether a file may be empty.
     const options = { prune, allowEmpty: true, ifAbsent, dryRun, onProgress, ...(fence && { fence }) };
     try {
-      const imported = await db.namespace(prefix).importKeys(() => selection.entries(), options);
+      const imported = await importKeys(db.namespace(prefix), () => selection.entries(), options);
       reporter.finish();
       for (const notice of selection.notices()) printNotice(notice);
       return imported;

@@ -1,5 +1,5 @@
 /** Shows the phases of an import, and says when clients can see a part of it. */
-import type { ImportProgress } from '../../client/index.ts';
+import type { ImportProgress } from '../../client/import/index.ts';
 import type { CommandContext } from '../command/context.ts';
 import type { ProgressTask } from '../terminal/progress-task.ts';
 

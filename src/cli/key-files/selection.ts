@@ -1,7 +1,7 @@
 /** Applies `--prefix` to the entries of a file, and decides whether the prefix may be pruned against them. */
 import { shellQuote } from '../../base/printable.ts';
 import { FINAL_SEPARATOR } from '../../client/arguments/delete-ranges.ts';
-import type { ImportEntry } from '../../client/index.ts';
+import type { ImportEntry } from '../../client/import/index.ts';
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { type KeyFile, lineError } from './formats/key-file.ts';
 

@@ -25,6 +25,7 @@ import { valueBytes } from './values.ts';
 export interface SizeLimits {
   readonly maxKeyBytes?: number | undefined;
   readonly maxValueBytes?: number | undefined;
+  readonly maxRequestBytes?: number | undefined;
 }
 
 /** Not a symbol, because the types of the packages `quorate-kv` and `quorate-kv-client` must be interchangeable. */
@@ -59,6 +60,10 @@ export class KeyspaceView<In, Out> {
 
   withCodec<NewIn, NewOut>(codec: Codec<NewIn, NewOut>): KeyspaceView<NewIn, NewOut> {
     return new KeyspaceView(this.#limits, codec, this.#prefix);
+  }
+
+  get limits(): SizeLimits {
+    return this.#limits();
   }
 
   /** Identifies the client: all of its views share its function for the limits. */

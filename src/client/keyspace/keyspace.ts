@@ -71,7 +71,6 @@ import { Watch } from '../watch/watch.ts';
 import type { WatchOptions } from '../watch/watch-options.ts';
 import { commitTransaction, findConflict } from './commit.ts';
 import { type HistoryOptions, type KeyHistory, readHistory } from './history.ts';
-import { type ImportEntries, type ImportOptions, type ImportResult, importKeys } from './import-keys.ts';
 import { type RevertOptions, type RevertResult, revert } from './revert.ts';
 import { type Transaction, type TransactionBody, type TransactResult, transact } from './transact.ts';
 import { TransactionTurn } from './transaction-turns.ts';
@@ -292,29 +291,6 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
       options,
       this.#calls.deadline(options),
     );
-  }
-
-  /**
-   * Writes many keys, and with `prune` deletes the other keys of the namespace. All entries are checked first,
-   * and keys that already have their value are not written again. Up to 4,032 changes that fit into one request
-   * are one revision. More are written in batches, with the deletes last; after a failure, repeat the call.
-   *
-   * @param entries - The keys and values.
-   * @param options - Whether to prune or only compare, a progress callback, and a fencing token.
-   * @throws
-   * - `DUPLICATE_KEY` if two entries have the same key.
-   * - `FENCED` if the `fence` token is stale, or a fenced prefix requires a token that is missing.
-   * @example
-   * ```ts
-   * await db.namespace('config/').importKeys([{ key: 'color', value: 'red' }], { prune: true });
-   * ```
-   */
-  async importKeys(entries: ImportEntries<In>, options: ImportOptions = NO_OPTIONS): Promise<ImportResult> {
-    checkArguments('importKeys', arguments, 2);
-    this.#calls.checkOutsideTransact('importKeys', 'tx.put');
-    const maxRequestBytes = (): number => this.#calls.driver.limits?.maxRequestBytes ?? Infinity;
-    const target = { keys: this.withCodec(IDENTITY_CODEC), view: this.#view, maxRequestBytes };
-    return await importKeys(target, entries, options);
   }
 
   /**

@@ -8,6 +8,7 @@ import path from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 
 import { runCli } from '../../../src/cli/program.ts';
+import * as importing from '../../../src/client/import/index.ts';
 import * as browser from '../../../src/client/index.browser.ts';
 import * as sdk from '../../../src/client/index.ts';
 import * as msgpack from '../../../src/client/msgpack/index.ts';
@@ -35,6 +36,10 @@ const CONNECT = `${CALL} tls accessToken user password lazy discover retry sessi
 const API: Readonly<Record<string, Subject>> = {
   sdk: { target: sdk, methods: { connect: [[node.url, {}], CONNECT], json: [[undefined]] } },
   browser: { target: browser, methods: { connect: [[node.url, {}], CONNECT], json: [[undefined]] } },
+  import: {
+    target: importing,
+    methods: { importKeys: [[db, [], {}], `${CALL} prune allowEmpty ifAbsent dryRun onProgress fence`] },
+  },
   msgpack: { target: msgpack, methods: { msgpack: [[undefined]] } },
   ...subjects,
   server: { target: server, methods: { startNode: [[{ id: 'n1', data, port: 0 }], 'id data port log tls'] } },

@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
 
-import { connect, type Db, type ImportEntry, type ImportProgress, json } from '../../../src/client/index.ts';
+import { type ImportEntry, type ImportProgress, importKeys } from '../../../src/client/import/index.ts';
+import { connect, type Db, json } from '../../../src/client/index.ts';
 import { mayGrowStore } from '../../../src/server/maintenance/space/pressure-tracker.ts';
 import { failedResponse } from './scripted-node.ts';
 import { StoreNode } from './store-node.ts';
@@ -40,15 +41,15 @@ function beforeFirstWrite(write: () => void): (progress: ImportProgress) => void
 }
 
 test('prune makes a namespace equal to the entries in one revision, and a dry run only says how', async () => {
-  await db.importKeys(entriesOf({ 'app/same': '1', 'app/changed': '1', 'app/old': '1', apple: '1' }));
+  await importKeys(db, entriesOf({ 'app/same': '1', 'app/changed': '1', 'app/old': '1', apple: '1' }));
   const app = db.namespace('app/');
   const entries = entriesOf({ same: '1', changed: '2', new: '2' });
   const changes = { added: ['new'], changed: ['changed'], deleted: ['old'], unchanged: 1, atomic: true };
-  expect(await app.importKeys(entries, { prune: true, dryRun: true })).toMatchObject({
+  expect(await importKeys(app, entries, { prune: true, dryRun: true })).toMatchObject({
     ...changes,
     revision: 2,
   });
-  expect(await app.importKeys(entries, { prune: true })).toEqual({
+  expect(await importKeys(app, entries, { prune: true })).toEqual({
     ...changes,
     skipped: 0,
     kept: 0,
@@ -56,7 +57,7 @@ test('prune makes a namespace equal to the entries in one revision, and a dry ru
   });
   expect(await contents()).toEqual({ 'app/same': '1', 'app/changed': '2', 'app/new': '2', apple: '1' });
   expect((await app.get('same'))?.modRevision).toBe(2);
-  expect(await app.importKeys(entries, { prune: true })).toMatchObject({ unchanged: 3, revision: 3 });
+  expect(await importKeys(app, entries, { prune: true })).toMatchObject({ unchanged: 3, revision: 3 });
 });
 
 test('prune keeps internal keys, keys that expire, and keys that change during the call', async () => {
@@ -65,16 +66,16 @@ test('prune keeps internal keys, keys that expire, and keys that change during t
   const internal = await contents();
   await db.put('~leased', '1', { lease: await db.lease({ ttlMs: 60_000 }) });
   await db.put('~expiring', '1', { ttlMs: 60_000 });
-  await db.importKeys(entriesOf({ '~busy': '1', '~old': '1' }));
+  await importKeys(db, entriesOf({ '~busy': '1', '~old': '1' }));
   const onProgress = beforeFirstWrite(() => store.put('~busy', '2'));
-  const result = await db.namespace('~').importKeys([], { prune: true, allowEmpty: true, onProgress });
+  const result = await importKeys(db.namespace('~'), [], { prune: true, allowEmpty: true, onProgress });
   expect(result).toMatchObject({ deleted: ['old'], kept: 3 });
   expect(await contents()).toEqual({ ...internal, '~leased': '1', '~expiring': '1', '~busy': '2' });
 });
 
 test('a concurrent write to an unchanged key does not leave a mix of two releases', async () => {
-  await db.importKeys(entriesOf({ a: '1', b: '1' }));
-  await db.importKeys(entriesOf({ a: '1', b: '2' }), {
+  await importKeys(db, entriesOf({ a: '1', b: '1' }));
+  await importKeys(db, entriesOf({ a: '1', b: '2' }), {
     onProgress: beforeFirstWrite(() => store.put('a', '3')),
   });
   expect(await contents()).toEqual({ a: '1', b: '2' });
@@ -82,7 +83,7 @@ test('a concurrent write to an unchanged key does not leave a mix of two release
 
 test.each([1, 3])('ifAbsent skips a key that appears during an import of %i', async (count) => {
   const onProgress = beforeFirstWrite(() => store.put('k0', 'mine'));
-  const { added, skipped } = await db.importKeys(numbered(count), { ifAbsent: true, onProgress });
+  const { added, skipped } = await importKeys(db, numbered(count), { ifAbsent: true, onProgress });
   expect([added.length, skipped, (await contents())['k0']]).toEqual([count - 1, 1, 'mine']);
 });
 
@@ -95,7 +96,7 @@ test('a key gets the lifetime of its entry, but a TTL does not replace a lease',
     db.put('d', '1'),
   ]);
   const expiring = ['a', 'd'].map((key) => ({ key, value: '1', ttlMs: 5_000 }));
-  const result = await db.importKeys([...expiring, ...entriesOf({ b: '1', c: '1' })]);
+  const result = await importKeys(db, [...expiring, ...entriesOf({ b: '1', c: '1' })]);
   expect(result).toMatchObject({ changed: ['d', 'b', 'c'], skipped: 1 });
   const entries = await db.getMany(['a', 'b', 'c', 'd']);
   expect(entries.map((entry) => [entry?.lease !== 0n, entry?.remainingMs !== undefined])).toEqual([
@@ -110,7 +111,7 @@ test('4,032 conditional writes are one revision, and more are batches that delet
   tags: ['long'],
 }, async () => {
   const app = db.namespace('app/');
-  expect(await app.importKeys(numbered(4_032), { ifAbsent: true })).toMatchObject({
+  expect(await importKeys(app, numbered(4_032), { ifAbsent: true })).toMatchObject({
     atomic: true,
     revision: 2,
   });
@@ -119,7 +120,7 @@ test('4,032 conditional writes are one revision, and more are batches that delet
     if (progress.phase === 'write') counts.push(progress.done);
   };
   const entries = numbered(600).map(({ key }) => ({ key: `new/${String(key)}`, value: 'v' }));
-  const { atomic, deleted } = await app.importKeys(entries, { prune: true, onProgress });
+  const { atomic, deleted } = await importKeys(app, entries, { prune: true, onProgress });
   expect([atomic, deleted.length, counts[0], counts.at(-1)]).toEqual([false, 4_032, 0, 4_632]);
   expect(await app.count({ prefix: '' }, { atRevision: 3 })).toBe(4_032 + (counts[1] ?? 0));
   expect(await app.count({ prefix: '' })).toBe(600);
@@ -127,8 +128,8 @@ test('4,032 conditional writes are one revision, and more are batches that delet
 
 test('the size of a request limits a transaction', async () => {
   const third = 'x'.repeat((db.status().limits?.maxRequestBytes ?? 0) / 3);
-  expect(await db.importKeys(numbered(2, third))).toMatchObject({ atomic: true, revision: 2 });
-  expect(await db.importKeys(numbered(3, `${third}y`))).toMatchObject({ atomic: false, added: ['k2'] });
+  expect(await importKeys(db, numbered(2, third))).toMatchObject({ atomic: true, revision: 2 });
+  expect(await importKeys(db, numbered(3, `${third}y`))).toMatchObject({ atomic: false, added: ['k2'] });
 });
 
 test.each([2, 200])(
@@ -140,9 +141,9 @@ test.each([2, 200])(
       return numbered(count).map(({ key }) => ({ key, value, ttlMs: 2 ** 40 }));
     };
     let bytes = Math.floor((db.status().limits?.maxRequestBytes ?? 0) / count) - 100;
-    while (!(await db.importKeys(entriesOfSize(bytes), { ...options, dryRun: true })).atomic) bytes -= 8;
+    while (!(await importKeys(db, entriesOfSize(bytes), { ...options, dryRun: true })).atomic) bytes -= 8;
     const revision = store.revision + 1;
-    expect(await db.importKeys(entriesOfSize(bytes), options)).toMatchObject({ atomic: true, revision });
+    expect(await importKeys(db, entriesOfSize(bytes), options)).toMatchObject({ atomic: true, revision });
   },
 );
 
@@ -155,28 +156,28 @@ test('a failure after the first batch has an unknown outcome, deletes nothing, a
   };
   const entries = numbered(4, 'x'.repeat(500_000));
   await expect(
-    app.importKeys(entries, { prune: true, signal: stop.signal, onProgress }),
+    importKeys(app, entries, { prune: true, signal: stop.signal, onProgress }),
   ).rejects.toMatchObject({
     code: 'ABORTED',
     outcome: 'unknown',
   });
-  expect(await app.importKeys(entries, { prune: true })).toMatchObject({ unchanged: 1, deleted: ['old'] });
+  expect(await importKeys(app, entries, { prune: true })).toMatchObject({ unchanged: 1, deleted: ['old'] });
 });
 
 test('a fenced prefix takes the token of its lock', async () => {
   const app = db.namespace('app/');
   store.put('app/old', '1');
   await db.fences.set('app/', { lock: 'deploy' });
-  await expect(app.importKeys(numbered(2), { prune: true })).rejects.toMatchObject({
+  await expect(importKeys(app, numbered(2), { prune: true })).rejects.toMatchObject({
     code: 'FENCED',
     outcome: 'not-applied',
   });
   const fence = await db.lock('deploy');
-  expect(await app.importKeys(numbered(2), { prune: true, fence })).toMatchObject({ deleted: ['old'] });
+  expect(await importKeys(app, numbered(2), { prune: true, fence })).toMatchObject({ deleted: ['old'] });
 });
 
 test('a user who may only write overwrites every key, but cannot prune', async () => {
-  await db.importKeys(entriesOf({ 'app/a': '1' }));
+  await importKeys(db, entriesOf({ 'app/a': '1' }));
   const { script } = store.node;
   store.node.script = {
     ...script,
@@ -187,36 +188,38 @@ test('a user who may only write overwrites every key, but cannot prune', async (
   };
   const app = db.namespace('app/');
   const entries = entriesOf({ a: '1', b: '1' });
-  await expect(app.importKeys(entries, { prune: true })).rejects.toMatchObject({ code: 'PERMISSION_DENIED' });
-  expect(await app.importKeys(entries)).toMatchObject({ changed: ['a', 'b'], revision: 3 });
+  await expect(importKeys(app, entries, { prune: true })).rejects.toMatchObject({
+    code: 'PERMISSION_DENIED',
+  });
+  expect(await importKeys(app, entries)).toMatchObject({ changed: ['a', 'b'], revision: 3 });
 });
 
 test('an import that only deletes is accepted by a full store', async () => {
-  await db.importKeys(entriesOf({ 'app/a': '1', 'app/b': '1' }));
+  await importKeys(db, entriesOf({ 'app/a': '1', 'app/b': '1' }));
   const grows: boolean[] = [];
   store.beforeWrite = (operation) => void grows.push(mayGrowStore(operation, () => true));
-  await db.namespace('app/').importKeys(entriesOf({ a: '1' }), { prune: true });
+  await importKeys(db.namespace('app/'), entriesOf({ a: '1' }), { prune: true });
   expect(grows).toEqual([false]);
 });
 
 test('values pass through the codec', async () => {
-  await db.withCodec(json()).importKeys([{ key: 'flag', value: { on: true } }]);
+  await importKeys(db.withCodec(json()), [{ key: 'flag', value: { on: true } }]);
   expect(await contents()).toEqual({ flag: '{"on":true}' });
 });
 
 test.each<[string, (db: Db) => Promise<unknown>]>([
-  ['"k0" appears twice', (it) => it.importKeys([...numbered(300), { key: Buffer.from('k0'), value: '' }])],
-  ['too large', (it) => it.importKeys([...numbered(300), { key: 'a', value: 'x'.repeat(2 ** 21) }])],
-  ['unknown field "ttl"', (it) => it.importKeys([Object({ key: 'a', value: '', ttl: 1 })])],
-  ['requires an array', (it) => it.importKeys(Object({ a: '1' }))],
-  ['ends with a separator', (it) => it.importKeys(numbered(1), { prune: true })],
-  ['ends with a separator', (it) => it.namespace('app').importKeys(numbered(1), { prune: true })],
-  ['without entries', (it) => it.namespace('app/').importKeys([], { prune: true })],
+  ['"k0" appears twice', (it) => importKeys(it, [...numbered(300), { key: Buffer.from('k0'), value: '' }])],
+  ['too large', (it) => importKeys(it, [...numbered(300), { key: 'a', value: 'x'.repeat(2 ** 21) }])],
+  ['unknown field "ttl"', (it) => importKeys(it, [Object({ key: 'a', value: '', ttl: 1 })])],
+  ['requires an array', (it) => importKeys(it, Object({ a: '1' }))],
+  ['ends with a separator', (it) => importKeys(it, numbered(1), { prune: true })],
+  ['ends with a separator', (it) => importKeys(it.namespace('app'), numbered(1), { prune: true })],
+  ['without entries', (it) => importKeys(it.namespace('app/'), [], { prune: true })],
   [
     'the input changed',
     (it) => {
       const once = numbered(2).values();
-      return it.namespace('app/').importKeys(() => once, { prune: true });
+      return importKeys(it.namespace('app/'), () => once, { prune: true });
     },
   ],
 ])('an import that fails with %j writes nothing', async (message, call) => {

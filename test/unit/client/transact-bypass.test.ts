@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { expect, expectTypeOf, test } from 'vitest';
 
+import { importKeys } from '../../../src/client/import/index.ts';
 import { connect, type Db, json } from '../../../src/client/index.ts';
 import { waitForContenders } from '../../support/wait-queues.ts';
 import { StoreNode } from './store-node.ts';
@@ -36,7 +37,7 @@ const CALLS: Readonly<Record<string, (db: Db) => Promise<unknown>>> = {
   getWithMetadata: (db) => db.getWithMetadata('k'),
   history: (db) => db.history('k'),
   revert: (db) => db.revert('k', 2),
-  importKeys: (db) => db.importKeys([{ key: 'k', value: '2' }]),
+  importKeys: (db) => importKeys(db, [{ key: 'k', value: '2' }]),
   put: (db) => db.put('k', '2'),
   touch: (db) => db.touch('k', { ttlMs: 1_000 }),
   delete: (db) => db.delete('k'),

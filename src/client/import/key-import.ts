@@ -128,15 +128,7 @@ export interface ImportTarget<In> {
 /** What an entry does to the store. A number is the `modRevision` of a key that is unchanged. */
 type Effect = 'add' | 'change' | 'skip' | number;
 
-export function importKeys<In>(
-  target: ImportTarget<In>,
-  entries: ImportEntries<In>,
-  options: ImportOptions,
-): Promise<ImportResult> {
-  return new KeyImport(target, entries, options).run();
-}
-
-class KeyImport<In> {
+export class KeyImport<In> {
   readonly #keys: RawKeys;
   readonly #view: KeyspaceView<In, unknown>;
   readonly #entries: () => Iterable<ImportEntry<In>> | AsyncIterable<ImportEntry<In>>;

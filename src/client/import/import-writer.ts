@@ -5,8 +5,8 @@ import type { Entry } from '../arguments/entry.ts';
 import { type LockNames, toFenceField } from '../arguments/fence.ts';
 import type { CallOptions, FenceOptions, PutOptions, ScanOptions } from '../arguments/options.ts';
 import type { Range } from '../arguments/ranges.ts';
+import type { NestedStep, TxnStep, TxnStepResult, TxnSuccess } from '../keyspace/txn-types.ts';
 import { MAX_BATCH_ITEMS } from '../requests/batched-reads.ts';
-import type { NestedStep, TxnStep, TxnStepResult, TxnSuccess } from './txn-types.ts';
 
 /** The methods of a keyspace without a codec that an import needs. */
 export interface RawKeys {
