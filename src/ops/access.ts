@@ -27,5 +27,4 @@ export const loginRenew = defineOp({
   permission: 'admin',
   request: { userId: 'int64', expiresAtMs: 'count', ttlMs: 'ttlMs', ids: 'ids' },
   response: {},
-  check: ({ ids }) => (ids.length <= MAX_RENEWED_LOGINS ? null : 'too many login tokens'),
 });

@@ -10,7 +10,7 @@ export type EventLogKind = (typeof EVENT_LOG_KINDS)[number];
 
 export const MAX_EVENT_LOG_DETAILS_BYTES = 4_096;
 /** The end of the range of a JavaScript `Date`. */
-const MAX_DATE_MS = 8.64e15;
+export const MAX_DATE_MS = 8.64e15;
 
 /**
  * Stores a record, or replaces the one of the same kind and time. `atMs` is in milliseconds since 1970, and
@@ -24,8 +24,4 @@ export const eventLogWrite = defineOp({
   permission: 'admin',
   request: { kind: 'count', atMs: 'count', minGapMs: 'count', details: 'value' },
   response: { isStored: 'bool' },
-  check: ({ kind, atMs, details }) =>
-    kind < EVENT_LOG_KINDS.length && atMs <= MAX_DATE_MS && details.length <= MAX_EVENT_LOG_DETAILS_BYTES
-      ? null
-      : 'an event log record requires a valid kind, a timestamp, and at most 4 KiB of details',
 });

@@ -20,7 +20,7 @@ import { defineOp } from './spec.ts';
  * The size limit for the two keys of a fence. Every write is compared with the fences, and a client lists
  * them.
  */
-const MAX_FENCE_KEY_BYTES = 4_096;
+export const MAX_FENCE_KEY_BYTES = 4_096;
 
 /**
  * Makes writes under `prefix` require the fencing token of the lock whose wait queue is under `waitQueue`.
@@ -33,15 +33,6 @@ export const fenceSet = defineOp({
   permission: 'admin',
   request: { prefix: 'fencedPrefix', waitQueue: 'key' },
   response: {},
-  check: ({ prefix, waitQueue }) => {
-    if (Math.max(prefix.length, waitQueue.length) > MAX_FENCE_KEY_BYTES) {
-      return `a fenced prefix and its lock name must not exceed ${MAX_FENCE_KEY_BYTES} bytes`;
-    }
-    // If one began with the other, a client could need the lock's token to add its own key to the wait queue.
-    return prefix.every((byte, at) => byte === (waitQueue[at] ?? byte))
-      ? 'the fenced prefix must not overlap the keys of its own lock or election'
-      : null;
-  },
 });
 
 /** Lets writes under `prefix` pass without a fencing token again. */

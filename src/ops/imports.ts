@@ -8,14 +8,13 @@
  * `id`. It needs no session: it may send each operation again until it has a response, and a late copy
  * changes nothing.
  */
-import { NO_LEASE } from './records.ts';
 import { defineOp } from './spec.ts';
 
 /**
  * The highest revision or version of an import. Both grow with later writes, and must stay below 2^53. A
  * restore must also be able to raise the revision (kv/state/new-cluster.ts).
  */
-const MAX_IMPORTED_NUMBER = 4e15;
+export const MAX_IMPORTED_NUMBER = 4e15;
 
 /**
  * Begins an import. If another one is running, its data is discarded, and its further operations are
@@ -50,19 +49,6 @@ export const importBatch = defineOp({
     endedLeases: 'ids',
   },
   response: {},
-  check({ leases, records }) {
-    if (leases.some(({ id }) => id === NO_LEASE)) return 'imported lease ID cannot be 0';
-    if (records.some(({ modRevision, version }) => Math.max(modRevision, version) > MAX_IMPORTED_NUMBER)) {
-      return 'imported versions and revisions must be at most 4e15';
-    }
-    const areValid = records.every(
-      ({ createRevision, modRevision, version }) =>
-        createRevision >= 1 && modRevision >= createRevision && version >= 1,
-    );
-    return areValid
-      ? null
-      : 'an imported record requires version >= 1 and 1 <= createRevision <= modRevision';
-  },
 });
 
 /**
@@ -85,8 +71,6 @@ export const importFinish = defineOp({
     accessChanges: 'value',
   },
   response: {},
-  check: ({ revision }) =>
-    revision <= MAX_IMPORTED_NUMBER ? null : 'an imported revision must be at most 4e15',
 });
 
 /** Discards the data of the running import, if there is one. */

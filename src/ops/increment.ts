@@ -1,4 +1,3 @@
-import { checkQueueKeyLifetime } from './queue-records.ts';
 import { defineWrite } from './spec.ts';
 
 /**
@@ -12,7 +11,6 @@ export const increment = defineWrite({
   request: { key: 'key', by: 'int64', ttlMs: 'keyTtlMs' },
   /** `remainingMs` is missing if the key does not expire. */
   response: { value: 'int64', remainingMs: 'optionalCount' },
-  check: ({ key, ttlMs }) => checkQueueKeyLifetime(key, { ttlMs }),
   // The response has the sum, so an increment also reads its key.
   touches: ({ key }) => [
     { does: 'write', key, keepsSize: true },

@@ -83,8 +83,4 @@ export const leaseLimitSet = defineOp({
   permission: 'admin',
   request: { maxLeases: 'count' },
   response: {},
-  check: ({ maxLeases }) =>
-    maxLeases >= 1 && maxLeases <= MAX_LEASES_HARD_LIMIT
-      ? null
-      : `the lease limit must be from 1 to ${MAX_LEASES_HARD_LIMIT}`,
 });

@@ -1,4 +1,3 @@
-import { checkQueueKeyLifetime } from './queue-records.ts';
 import { defineWrite } from './spec.ts';
 
 /** Writes a value. Every successful put creates a revision, even if the value is unchanged, as in etcd. */
@@ -29,9 +28,5 @@ export const put = defineWrite({
     ttlMs: 'keyTtlMsOrKeep',
   },
   response: { previous: 'record' },
-  check: ({ key, lease, ttlMs }) =>
-    lease !== undefined && ttlMs !== undefined && !(lease === 'keep' && ttlMs === 'keep')
-      ? 'a key cannot have both a lease and a TTL'
-      : checkQueueKeyLifetime(key, { lease, ttlMs }),
   touches: ({ key, sequential }) => [{ does: 'write', key, isPrefix: sequential }],
 });

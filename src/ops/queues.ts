@@ -48,7 +48,7 @@ export function expiryWeight(key: string): number {
   return keyWeight(key.length) * (parseQueueKey(key)?.dir === 'woken' ? MAX_JOBS_PER_TAKE : 1);
 }
 
-const DEDUP_DIRECTORY = Array.from('dedup/', (letter) => letter.charCodeAt(0));
+export const DEDUP_DIRECTORY = Array.from('dedup/', (letter) => letter.charCodeAt(0));
 
 /** Adds a job. A transaction may push several jobs to one queue. */
 export const queuePush = defineWrite({
@@ -73,10 +73,6 @@ export const queuePush = defineWrite({
   },
   /** The two numbers identify the job. */
   response: { pushRevision: 'count', ordinal: 'count', isDuplicate: 'bool' },
-  check: ({ key, dedupId }, { maxKeyBytes }) =>
-    key.length + DEDUP_DIRECTORY.length + dedupId.length <= maxKeyBytes
-      ? null
-      : `queue name and dedupId exceed the key size limit of ${maxKeyBytes} bytes`,
   touches: ({ key, dedupId }) => [
     { does: 'write', key, isPrefix: true, hasDynamicKeys: true },
     ...(dedupId.length > 0 ? [readDedupKey(key, dedupId)] : []),
@@ -124,8 +120,6 @@ export const queueTake = defineOp({
      */
     isBlocked: 'bool',
   },
-  check: ({ ends }) =>
-    ends.length <= MAX_JOBS_PER_TAKE ? null : `a request can finish at most ${MAX_JOBS_PER_TAKE} jobs`,
   uses: movesJobs,
 });
 

@@ -189,11 +189,6 @@ export interface OpSpec<Q = RequestFields, R = ResponseFields, Args = object> {
    */
   readonly response: R;
   /**
-   * Returns why the request is invalid, or null. For rules that the field types do not express. It also runs
-   * when an entry is read from the log, without limits, so a later version must not make it stricter.
-   */
-  check?(request: Args, limits: OperationLimits): string | null;
-  /**
    * The keys of an operation that has the permission `keys`, but is no step of a transaction and has no
    * fence.
    */

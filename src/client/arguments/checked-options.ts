@@ -285,7 +285,8 @@ export function checkConnectOptions(options: ConnectOptions, urlLogin?: string):
   }
   return {
     ...toTimeoutAndSignal(options),
-    tls: checkTls(options.tls),
+    // Only Node.js accepts this option, and its `connect` has checked it.
+    tls: options.tls ?? null,
     accessToken: checkAccessToken(options.accessToken),
     login: checkLogin(withUrlLogin(options, urlLogin)),
     lazy: checkBoolean('lazy', options.lazy, false),

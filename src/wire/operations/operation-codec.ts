@@ -13,7 +13,8 @@
  * A plain put, which has neither flags nor conditions, is the most frequent operation and takes a shortcut in
  * both directions. Decoded keys and values are views of the input.
  */
-import { OPS, type Operation, type PutOperation, SPECS } from '../../ops/index.ts';
+import { checkRequest } from '../../ops/checks.ts';
+import { OPS, type Operation, type PutOperation } from '../../ops/index.ts';
 import { ByteReader } from '../bytes/byte-reader.ts';
 import { ByteWriter } from '../bytes/byte-writer.ts';
 import { isBytes } from '../bytes/is-bytes.ts';
@@ -122,6 +123,6 @@ export function readOperation(
   }
   const decoded = readFields(type, { reader, limits, flags, conditions });
   if (!reader.isComplete) return decodeFailure('INVALID_ARGUMENT', WRONG_LENGTH_MESSAGE);
-  const problem = decoded.ok ? (SPECS[type].check?.(decoded.value, limits) ?? null) : null;
+  const problem = decoded.ok ? checkRequest(decoded.value.type, decoded.value, limits) : null;
   return problem === null ? decoded : decodeFailure('INVALID_ARGUMENT', problem);
 }

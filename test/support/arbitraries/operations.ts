@@ -16,6 +16,7 @@ import type {
   Txn,
   TxnOperation,
 } from '../../../src/kv/contract/operation-and-query-types.ts';
+import { checkRequest } from '../../../src/ops/checks.ts';
 import { type FieldTypes, isWrite, SPECS } from '../../../src/ops/index.ts';
 import type { OpSpec } from '../../../src/ops/spec.ts';
 import { JOB_OUTCOMES } from '../../../src/ops/spec.ts';
@@ -161,7 +162,7 @@ function described([type, spec]: readonly [string, OpSpec]): Arbitrary<Operation
       .map((fields) => Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)))
       // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the type `Operation` is derived from the same fields
       .map((fields) => withValidOptions({ type, ...fields } as Operation))
-      .filter((drawn) => (spec.check?.(drawn, NO_LIMITS) ?? null) === null)
+      .filter((drawn) => checkRequest(drawn.type, drawn, NO_LIMITS) === null)
   );
 }
 
