@@ -174,11 +174,8 @@ export async function listQueues(
 ): Promise<ListPage<QueueSummary>> {
   return await listPage(context, names, 'queue', options, async ({ name, entries }, limits) => {
     const queue = new QueueStore(context, names.fullName('queue', name), IDENTITY_CODEC);
-    const pauseKey = queue.key('paused');
-    const [counts, isPaused] =
-      entries === null
-        ? await Promise.all([queue.counts(limits()), queue.isPaused(limits())])
-        : [queue.countsAmong(entries), entries.some(({ key }) => key === pauseKey)];
+    const { counts, isPaused } =
+      entries === null ? await queue.overview(limits()) : queue.overviewOf(entries);
     return { name, ...counts, isPaused };
   });
 }

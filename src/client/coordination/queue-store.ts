@@ -24,6 +24,11 @@ import { type FoundJob, JobInfo } from './queue-job.ts';
 /** The number of jobs with each status: `waiting`, `delayed`, `running` and `dead`. */
 export type QueueCounts = Readonly<Record<JobStatus, number>>;
 
+interface QueueOverview {
+  readonly counts: QueueCounts;
+  readonly isPaused: boolean;
+}
+
 /** A key of a job, in one of the queue's directories. */
 interface JobKey {
   readonly id: string;
@@ -36,6 +41,8 @@ interface JobPages {
   readonly size: number;
   readonly keysOnly: boolean;
 }
+
+const COUNTED_DIRECTORIES = [...STATE_DIRECTORIES, 'paused'] as const;
 
 export class QueueStore<Out> {
   readonly context: CoordinationContext;
@@ -58,17 +65,16 @@ export class QueueStore<Out> {
     return `${this.prefix}${dir}/${id}`;
   }
 
-  async counts(limits: TimeoutAndSignal): Promise<QueueCounts> {
-    const steps = STATE_DIRECTORIES.map((dir) => ({ count: { prefix: this.key(dir) } }));
-    return toQueueCounts((await this.#keys.txn({ do: steps }, limits)).results);
+  /** Returns the counts and the pause at one revision. */
+  async overview(limits: TimeoutAndSignal): Promise<QueueOverview> {
+    const steps = COUNTED_DIRECTORIES.map((dir) => ({ count: { prefix: this.key(dir) } }));
+    return toOverview((await this.#keys.txn({ do: steps }, limits)).results);
   }
 
-  /** Like `counts`, given all keys of the queue. */
-  countsAmong(entries: readonly Entry[]): QueueCounts {
-    const prefixes = STATE_DIRECTORIES.map((dir) => this.key(dir));
-    return toQueueCounts(
-      prefixes.map((prefix) => entries.filter(({ key }) => key.startsWith(prefix)).length),
-    );
+  /** Like `overview`, given all keys of the queue. */
+  overviewOf(entries: readonly Entry[]): QueueOverview {
+    const prefixes = COUNTED_DIRECTORIES.map((dir) => this.key(dir));
+    return toOverview(prefixes.map((prefix) => entries.filter(({ key }) => key.startsWith(prefix)).length));
   }
 
   async get(id: string, limits: TimeoutAndSignal): Promise<JobInfo<Out> | undefined> {
@@ -107,10 +113,6 @@ export class QueueStore<Out> {
         yield job;
       }
     }
-  }
-
-  async isPaused(limits: TimeoutAndSignal): Promise<boolean> {
-    return (await this.#keys.get(this.key('paused'), limits)) !== undefined;
   }
 
   /** Returns the jobs whose states have been read, with the holders of those that are running. */
@@ -162,10 +164,10 @@ export class QueueStore<Out> {
   }
 }
 
-/** `counts` are in the order of `STATE_DIRECTORIES`. */
-function toQueueCounts(counts: readonly number[]): QueueCounts {
-  const [waiting = 0, suspect = 0, delayed = 0, running = 0, dead = 0] = counts;
-  return { waiting: waiting + suspect, delayed, running, dead };
+/** `counts` are in the order of `COUNTED_DIRECTORIES`. */
+function toOverview(counts: readonly number[]): QueueOverview {
+  const [waiting = 0, suspect = 0, delayed = 0, running = 0, dead = 0, paused = 0] = counts;
+  return { counts: { waiting: waiting + suspect, delayed, running, dead }, isPaused: paused > 0 };
 }
 
 export function directoriesOf(statuses: readonly JobStatus[]): readonly QueueDirectory[] {

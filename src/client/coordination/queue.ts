@@ -304,7 +304,7 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    */
   async counts(options: CallOptions = {}): Promise<QueueCounts> {
     checkOptionNames('call', options);
-    return await this.#named('counts', this.#store.counts(this.#calls.limits(untraced(options))));
+    return (await this.#named('counts', this.#store.overview(this.#calls.limits(untraced(options))))).counts;
   }
 
   /**
@@ -463,7 +463,8 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    */
   async isPaused(options: CallOptions = {}): Promise<boolean> {
     checkOptionNames('call', options);
-    return await this.#named('isPaused', this.#store.isPaused(this.#calls.limits(untraced(options))));
+    return (await this.#named('isPaused', this.#store.overview(this.#calls.limits(untraced(options)))))
+      .isPaused;
   }
 
   /** Returns whether the call has changed the queue. */

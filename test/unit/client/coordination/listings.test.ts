@@ -61,7 +61,7 @@ test('semaphores, elections and queues are listed', async () => {
     expect((await db.listLocks({ kind: 'election' })).items).toMatchObject([{ holders: [{ label: 'me' }] }]);
     await db.queue('mails').push('a');
     expect((await db.listQueues()).items).toEqual([
-      { name: 'mails', waiting: 1, delayed: 0, running: 0, dead: 0 },
+      { name: 'mails', waiting: 1, delayed: 0, running: 0, dead: 0, isPaused: false },
     ]);
   });
 });
