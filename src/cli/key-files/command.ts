@@ -19,7 +19,10 @@ import { KEY_FILE_FORMATS } from './formats/key-file.ts';
 import type { ImportFlags } from './import-keys.ts';
 
 export function addExportKeysCommand(parent: Command, run: RunWithClient): Command {
-  parent.addHelpText('after', EXPORT_EXAMPLES);
+  parent.addHelpText(
+    'after',
+    `\nquorate export keys --help lists the options of quorate export FILE.\n${EXPORT_EXAMPLES}`,
+  );
   return addDefaultCommand(parent, 'keys')
     .summary('Export keys to a file (default subcommand)')
     .description(
@@ -51,7 +54,10 @@ export function addExportKeysCommand(parent: Command, run: RunWithClient): Comma
 }
 
 export function addImportKeysCommand(parent: Command, io: Io, run: RunWithClient): Command {
-  parent.addHelpText('after', IMPORT_EXAMPLES);
+  parent.addHelpText(
+    'after',
+    `\nquorate import keys --help lists the options and formats of quorate import FILE.\n${IMPORT_EXAMPLES}`,
+  );
   return addDefaultCommand(parent, 'keys')
     .summary('Import keys from a file (default subcommand)')
     .description(

@@ -60,7 +60,7 @@ export async function importFile(
   });
   if (result.kept > 0) {
     printNotice(
-      `keys not pruned because they have a lease or TTL, or changed during the import: ${result.kept}`,
+      `keys not pruned because they have a lease or TTL${dryRun === true ? '' : ', or changed during the import'}: ${result.kept}`,
     );
   }
   await (dryRun === true ? printPlan : printResult)(context, result, flags);

@@ -44,8 +44,11 @@ export class ImportReporter implements Disposable {
   reportPartialImport(): void {
     if (this.#last.phase !== 'write' || this.#last.atomic) return;
     this.#task.finish();
-    const { done, total } = this.#last;
-    this.#context.printNotice(`the import stopped after ${done} of ${total} changes; it is safe to rerun`);
+    const { done, total, startRevision } = this.#last;
+    // A rerun reports a later revision, which has a part of this import.
+    this.#context.printNotice(
+      `the import stopped after at least ${done} of ${total} changes; run it again to finish it, or return to revision ${startRevision} to undo it`,
+    );
   }
 
   [Symbol.dispose](): void {

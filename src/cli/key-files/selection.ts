@@ -2,8 +2,9 @@
 import { shellQuote } from '../../base/printable.ts';
 import { FINAL_SEPARATOR } from '../../client/arguments/delete-ranges.ts';
 import type { ImportEntry } from '../../client/import/index.ts';
+import { findInvisibleText } from '../../wire/bytes/misleading-text.ts';
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
-import { type KeyFile, lineError } from './formats/key-file.ts';
+import { type FileEntry, type KeyFile, lineError } from './formats/key-file.ts';
 
 /** The errors with which the SDK rejects the entry that it has read last. */
 const ENTRY_ERRORS = new Set(['DUPLICATE_KEY', 'KEY_TOO_LARGE', 'VALUE_TOO_LARGE', 'REQUEST_TOO_LARGE']);
@@ -47,6 +48,7 @@ export class Selection {
         this.#outside += 1;
         continue;
       }
+      if (scope === undefined) checkVisible(entry);
       selected += 1;
       this.#current = entry;
       yield { key, value: entry.value, ttlMs: entry.ttlMs };
@@ -102,6 +104,15 @@ export class Selection {
       `if that is intended, run quorate delete --prefix ${shellQuote(this.#prefix)}`,
     );
   }
+}
+
+/** A name that was pasted with an invisible character would be another key, and `--prune` would delete the intended one. */
+function checkVisible({ key, line }: FileEntry): void {
+  const problem = typeof key === 'string' ? findInvisibleText(key) : null;
+  if (problem === null) return;
+  const message = `the key ${JSON.stringify(key)} ${problem}`;
+  const hint = 'correct the key, or if it is intended, import it from JSON Lines';
+  throw line === undefined ? invalidArgumentError(message, hint) : lineError(line, message, hint);
 }
 
 function withoutPrefix(key: Buffer, prefix: Buffer): Buffer | null {

@@ -6,7 +6,7 @@ import { checkFunction, type TimeoutAndSignal } from '../arguments/checked-optio
 import { keyText } from '../arguments/keys.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import type { TxnStep } from '../keyspace/txn-types.ts';
-import { unwrapWriteResponse } from '../requests/responses.ts';
+import { toPartialChangeError, unwrapWriteResponse } from '../requests/responses.ts';
 import { untraced } from '../requests/untraced.ts';
 import { directoriesOf, type QueueStore } from './queue-store.ts';
 
@@ -110,8 +110,10 @@ export async function changeJobs(
     }
   } catch (cause) {
     if (count === 0 || !QuorateError.is(cause)) throw cause;
-    const message = `${title} stopped after ${count} jobs, and can be repeated: ${cause.message}`;
-    throw new QuorateError(cause.code, message, { outcome: 'unknown', details: cause.details, cause });
+    throw toPartialChangeError(
+      cause,
+      `${title} stopped after ${count} jobs, and can be repeated: ${cause.message}`,
+    );
   }
   return count;
 }

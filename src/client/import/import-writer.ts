@@ -7,6 +7,7 @@ import type { CallOptions, FenceOptions, PutOptions, ScanOptions } from '../argu
 import type { Range } from '../arguments/ranges.ts';
 import type { NestedStep, TxnStep, TxnStepResult, TxnSuccess } from '../keyspace/txn-types.ts';
 import { MAX_BATCH_ITEMS } from '../requests/batched-reads.ts';
+import { toPartialChangeError } from '../requests/responses.ts';
 
 /** The methods of a keyspace without a codec that an import needs. */
 export interface RawKeys {
@@ -105,9 +106,8 @@ export class ImportWriter {
         onBatch(done);
       }
     } catch (error) {
-      if (done === 0 || !QuorateError.is(error) || error.outcome !== 'not-applied') throw error;
-      const { code, message, details, cause } = error;
-      throw new QuorateError(code, message, { outcome: 'unknown', details, cause });
+      if (done === 0 || !QuorateError.is(error)) throw error;
+      throw toPartialChangeError(error, error.message);
     }
     return { rejected: this.#rejected, revision: this.#revision };
   }

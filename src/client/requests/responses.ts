@@ -175,3 +175,12 @@ export function toDeleteResult<Out>(
 export function checkNotAborted(signal: AbortSignal | undefined): void {
   if (signal?.aborted === true) throw alreadyAbortedError(signal);
 }
+
+/**
+ * Returns the error of a call that has failed after some of its writes. It names no `operation`, because the
+ * outcome of one write says nothing about the others.
+ */
+export function toPartialChangeError(cause: QuorateError, message: string): QuorateError {
+  const { operation: _, ...details } = cause.details;
+  return new QuorateError(cause.code, message, { outcome: 'unknown', details, cause });
+}

@@ -106,7 +106,11 @@ const KINDS = {
   xz: compressed('xz', /^fd377a585a00/u),
   bzip2: compressed('bzip2', /^425a683.314159/u),
   lz4: compressed('lz4', /^04224d18/u),
-  zip: { is: 'a zip archive', begins: { hex: /^504b0304/u }, hint: 'unpack it first: unzip FILE' },
+  zip: {
+    is: 'a zip archive',
+    begins: { hex: /^504b0304/u },
+    hint: 'save a spreadsheet as "CSV UTF-8". Unpack any other archive first: unzip FILE',
+  },
   tar: {
     is: 'a tar archive',
     begins: { hex: /^.{512}007573746172/u },

@@ -133,7 +133,7 @@ test('what is left out of a file is reported', async () => {
   expect((await quorate('import - --format consul --prefix app/', CONSUL)).err).toBe(
     'folders skipped: 1 ("app/")\nkeys whose flags are not imported: 1 ("app/color")\nkeys outside the prefix skipped: 1\n',
   );
-  expect((await importFile('a.yaml', 'color: #ff0000\n')).err).toContain('null: 1 ("color")');
+  expect((await importFile('a.yaml', 'color: null\n')).err).toContain('null: 1 ("color")');
   expect((await importFile('a.csv', 'Flags\nkey,value,ttl\na,1,5\n')).err).toBe(
     'lines above the header skipped: 1\ncolumns skipped: 1 ("ttl")\n',
   );
@@ -149,12 +149,25 @@ const ALIAS_BOMB = Array.from({ length: 30 }, (_, at) => `a${at + 1}: &a${at + 1
   '\n',
 );
 
+test('a YAML comment may follow the name of a section, and the booleans of a spreadsheet are named', async () => {
+  expect(await importFile('a.yaml', 'db: #main\n  host: a\nold: # unused\n')).toMatchObject({ code: 0 });
+  expect((await importFile('a.csv', 'key;value\ndark;FALSE\n')).err).toMatch(/TRUE or FALSE.*"dark"/u);
+  expect(await contents()).toEqual({ 'db/host': 'a', dark: 'FALSE' });
+});
+
 test.each<[string, string | Buffer, string]>([
   ['a.json', '{"a": 1,\n"a": 2}', 'line 2, column 1: the field "a" appears twice'],
   ['a.json', '{"a/b": 1, "a": {"b": 2}}', 'the key "app/a/b" appears twice'],
   ['a.json', '{"a": SECRET}', 'line 1, column 7'],
   ['a.json', '['.repeat(100_000), 'nesting exceeds'],
   ['a.json', '"SECRET"', 'a single value'],
+  ['a.yaml', 'a: 1\ntheme:\n  color: #SECRET\n', 'the # begins a comment, so the key has no value'],
+  ['a.yaml', 'path: "C:\\Users\\SECRET"\n', 'single quotes'],
+  [
+    'a.csv',
+    'key,value\ncolor\u200B,SECRET\n',
+    'line 2: the key "color\\u{200b}" contains the invisible character',
+  ],
   ['a.json', '{\n"key": "a",\n"value": "b"\n}', 'one key with its value, or two keys'],
   ['a.json', '[{"key": "app/a", "value": "blue"}]', 'item 1 has no flags'],
   ['a.json', '[{"key": "app/a", "flags": 0, "value": "SECRET!"}]', 'the value of item 1 is not valid base64'],
@@ -270,7 +283,7 @@ test('an import that needs several transactions says so before it writes', async
   await db.fences.set('app/C', { lock: 'deploy' });
   const { err } = await importFile('a.env', text);
   expect(err).toContain(
-    `${notice}; the revision before it is 1\nthe import stopped after 2 of 4 changes; it is safe to rerun\n`,
+    `${notice}; the revision before it is 1\nthe import stopped after at least 2 of 4 changes; run it again to finish it, or return to revision 1 to undo it\n`,
   );
 });
 

@@ -48,6 +48,10 @@ export function readCsv(text: string): KeyFile {
   const notices = [
     ...(titleLines === 0 ? [] : [`lines above the header skipped: ${titleLines}`]),
     ...noticeOf('columns skipped', ignored),
+    ...noticeOf(
+      'values stored as TRUE or FALSE, which a spreadsheet writes for true and false',
+      entries.flatMap(({ key, value }) => (value === 'TRUE' || value === 'FALSE' ? [String(key)] : [])),
+    ),
   ];
   return { entries, notices };
 }
@@ -64,7 +68,7 @@ function findHeader(text: string): Header {
   }
   throw invalidArgumentError(
     'the file has no header row with the columns key and value',
-    'add the line key,value above the first key',
+    'rename the columns in the header, or if there is none, add the line key,value above the first key',
   );
 }
 

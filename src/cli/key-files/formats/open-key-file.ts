@@ -27,6 +27,7 @@ const EXTENSIONS: ReadonlyMap<string, KeyFileFormat> = new Map([
 ]);
 /** The beginning of a key in JSON Lines, also with sorted fields. */
 const KEY_LINE = /^\s*\{ *"(?:key|value|createRevision)" *:/u;
+const CSV_HINT = 'save the sheet as "CSV UTF-8"';
 const READABLE_KINDS: readonly FileKindName[] = [
   'etcdJson',
   'consulExport',
@@ -50,7 +51,11 @@ export async function openKeyFile(
   const read = await loadReader(format, flags);
   const bytes = await readTextBytes(file, inputName(name));
   beforeParse(bytes.length);
-  return parseText(bytes, { name: inputName(name), kind: READABLE_KINDS }, read);
+  return parseText(
+    bytes,
+    { name: inputName(name), kind: READABLE_KINDS, ...(format === 'csv' && { encodingHint: CSV_HINT }) },
+    read,
+  );
 }
 
 async function formatOf(file: string, name: string): Promise<KeyFileFormat> {
@@ -102,7 +107,7 @@ function readFields(tree: unknown, text: string, { depth }: FormatFlags): KeyFil
   if (isFields(tree)) return flattenTree(tree, text.length, depth);
   throw invalidArgumentError(
     `the document is ${Array.isArray(tree) ? 'a list' : 'a single value'}, but keys come from the fields of an object`,
-    'to store a whole file as one value, use quorate put KEY - <FILE',
+    'YAML needs a space after each colon; to store a whole file as one value, use quorate put KEY - <FILE',
   );
 }
 

@@ -15,6 +15,8 @@ import { lineError } from './key-file.ts';
 import { toValueText } from './tree.ts';
 
 const JSON_LITERAL = /^(?:true|false|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?)$/u;
+/** A line such as `color: #ff0000`. Its key would be null, and `--prune` would delete it. */
+const HASH_AS_VALUE = /^ *["']?([^\s"':][^\n"':]*)["']?:[ \t]+#\S/gmu;
 /** The number of fields that `<<` may copy, beyond one for each character of the document. */
 const MERGED_FIELDS = 1_000_000;
 /** Text that is copied from a web page often has these, and YAML does not count them as spaces. */
@@ -29,28 +31,32 @@ const literalTag = defineScalarTag('!literal', {
 });
 
 /** Names fields as they are written, so that `1.0` is not `1`, and `1` and `"1"` are duplicates. */
-const fieldsTag = defineMappingTag<Record<string, unknown>>('tag:yaml.org,2002:map', {
-  create: () => Object.create(null),
-  addPair: (fields, name, value) => {
-    if (!isName(name)) return 'a key must be text, not null, a list or a mapping; put it in quotes';
-    if (typeof name === 'string' && name.startsWith(NO_BREAK_SPACE)) {
-      return 'a key is indented with no-break spaces';
-    }
-    fields[toValueText(name)] = value;
-    return '';
-  },
-  has: (fields, name) => isName(name) && toValueText(name) in fields,
-  keys: (fields) => Object.keys(fields),
-  get: (fields, name) => fields[toValueText(name)],
-  identify: () => false,
-});
-
-const SCHEMA = FAILSAFE_SCHEMA.withTags(nullCoreTag, literalTag, mergeTag, fieldsTag);
+const fieldsTag = (commentedOut: ReadonlySet<string>) =>
+  defineMappingTag<Record<string, unknown>>('tag:yaml.org,2002:map', {
+    create: () => Object.create(null),
+    addPair: (fields, name, value) => {
+      if (!isName(name)) return 'a key must be text, not null, a list or a mapping; put it in quotes';
+      if (typeof name === 'string' && name.startsWith(NO_BREAK_SPACE)) {
+        return 'a key is indented with no-break spaces';
+      }
+      if (value === null && commentedOut.has(toValueText(name))) {
+        return 'the # begins a comment, so the key has no value; put the value in quotes, or write null';
+      }
+      fields[toValueText(name)] = value;
+      return '';
+    },
+    has: (fields, name) => isName(name) && toValueText(name) in fields,
+    keys: (fields) => Object.keys(fields),
+    get: (fields, name) => fields[toValueText(name)],
+    identify: () => false,
+  });
 
 /** Returns an object without fields if the text has no document. */
 export function parseYaml(text: string): unknown {
   try {
-    const options = { schema: SCHEMA, maxTotalMergeKeys: MERGED_FIELDS + text.length };
+    const commentedOut = new Set(Array.from(text.matchAll(HASH_AS_VALUE), ([, name = '']) => name));
+    const schema = FAILSAFE_SCHEMA.withTags(nullCoreTag, literalTag, mergeTag, fieldsTag(commentedOut));
+    const options = { schema, maxTotalMergeKeys: MERGED_FIELDS + text.length };
     const [document = {}, ...others] = loadAll(text, options).filter((each) => each !== null);
     if (others.length === 0) return document;
   } catch (error) {
@@ -64,7 +70,10 @@ export function parseYaml(text: string): unknown {
 function toLineError({ mark, reason }: YAMLException, text: string): QuorateError {
   const line = (mark?.line ?? 0) + 1;
   if (!/\b(?:alias|anchor|tag)\b/u.test(reason)) {
-    return lineError(line, reason, text.includes(NO_BREAK_SPACE) ? NO_BREAK_HINT : undefined);
+    const escapeHint = /escape|hexadecimal/u.test(reason)
+      ? 'put a value with a backslash in single quotes'
+      : undefined;
+    return lineError(line, reason, text.includes(NO_BREAK_SPACE) ? NO_BREAK_HINT : escapeHint);
   }
   return lineError(
     line,
