@@ -1,7 +1,7 @@
 /** The actions of `queue …` that change a queue. */
 import { formatDuration } from '../../base/format.ts';
-import { shellQuote } from '../../base/printable.ts';
 import type {
+  Db,
   JobBatchOptions,
   JobInfo,
   JobOptions,
@@ -10,6 +10,7 @@ import type {
   Queue,
 } from '../../client/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
+import { waitQueuePrefix } from '../../wire/keys/wait-queue-keys.ts';
 import type { CommandContext } from '../command/context.ts';
 import type { Output } from '../terminal/output.ts';
 
@@ -20,34 +21,28 @@ export interface PushFlags extends Pick<JobOptions, 'type' | 'dedupId' | 'maxAtt
 const SCHEDULES_REMAIN =
   'workers restore the next job of a schedule; to stop the schedule, use quorate queue unschedule';
 
+const NEW_QUEUE = 'this queue had no jobs, schedules or workers; check the name with quorate queue list';
+
 export async function pushJob(
-  { db, out }: CommandContext,
+  context: CommandContext,
   name: string,
   value: string | Uint8Array,
   { type, delay, dedupId, maxAttempts }: PushFlags,
 ): Promise<void> {
-  await printPush(out, await db.queue(name).push(value, { type, delayMs: delay, dedupId, maxAttempts }));
+  await addJob(context, name, (queue) => queue.push(value, { type, delayMs: delay, dedupId, maxAttempts }));
 }
 
-export async function runSchedule(
-  { db, out }: CommandContext,
-  name: string,
-  schedule: string,
-): Promise<void> {
-  await printPush(out, await db.queue(name).runSchedule(schedule));
+export async function runSchedule(context: CommandContext, name: string, schedule: string): Promise<void> {
+  await addJob(context, name, (queue) => queue.runSchedule(schedule));
 }
 
 export async function pauseQueue({ db, out, printNotice }: CommandContext, name: string): Promise<void> {
-  const queue = db.queue(name);
   // Read first, so that a failed read cannot hide a successful pause.
-  const counts = await queue.counts();
-  const changed = await queue.pause();
+  const existed = await exists(db, name);
+  const changed = await db.queue(name).pause();
   const sentence = changed ? `paused queue "${name}"` : `queue "${name}" was already paused`;
   await out.printOne({ json: { changed }, raw: String(changed), cells: [sentence] });
-  // A misspelled name would leave the intended queue running.
-  if (Object.values(counts).every((count) => count === 0)) {
-    printNotice('this queue has no jobs; check the name with quorate queue list');
-  }
+  if (!existed) printNotice(NEW_QUEUE);
 }
 
 export async function resumeQueue({ db, out }: CommandContext, name: string): Promise<void> {
@@ -141,7 +136,8 @@ function runningJobError({ id, holder, runningMs }: JobInfo): QuorateError {
   }
   const duration = runningMs === undefined ? '' : ` for ${formatDuration(runningMs)}`;
   const message = `job ${id} cannot be removed: the worker "${holder.label}" has been running it${duration}`;
-  const hint = `pause the queue, and stop that worker or run quorate lease revoke ${shellQuote(String(holder.lease))}, which fails the attempts of all its jobs; then remove the job`;
+  const hint =
+    'pause the queue, kill that worker, remove the job once its lease has expired, and resume the queue';
   return new QuorateError('CONFLICT', message, { details: { hint } });
 }
 
@@ -153,9 +149,24 @@ async function hasSchedule(queue: Queue, id?: string): Promise<boolean> {
   return false;
 }
 
-async function printPush(out: Output, { id, isDuplicate }: PushResult): Promise<void> {
+/** Queues need no setup, so a misspelled name would go unnoticed. */
+async function exists(db: Db, name: string): Promise<boolean> {
+  return (await db.count({ prefix: waitQueuePrefix('queue', name) })) > 0;
+}
+
+async function addJob(
+  { db, out, printNotice }: CommandContext,
+  name: string,
+  add: (queue: Queue) => Promise<PushResult>,
+): Promise<void> {
+  const queue = db.queue(name);
+  // Read first, so that a failed read cannot hide a successful push.
+  const [existed, isPaused] = await Promise.all([exists(db, name), queue.isPaused()]);
+  const { id, isDuplicate } = await add(queue);
   const sentence = isDuplicate ? `added no job: job ${id} has the same deduplication ID` : `added job ${id}`;
   await out.printOne({ json: { id, isDuplicate }, raw: id, cells: [sentence] });
+  if (!existed) printNotice(NEW_QUEUE);
+  if (isPaused) printNotice('this queue is paused, so the job waits for quorate queue resume');
 }
 
 async function printJobCount(out: Output, done: string, count: number): Promise<void> {

@@ -28,16 +28,36 @@ export async function printJobs(
   async function* rows(): AsyncGenerator<OutputRow> {
     for (const each of status === undefined ? LISTED_STATUSES : [status]) {
       for await (const job of context.db.queue(name).list({ status: each })) {
-        const { id, type, attempts, holder, runningMs, startsInMs, value } = job;
+        const { id, type, schedule, attempts, holder, runningMs, startsInMs, value } = job;
         const json = { ...jobToJson(job), status: each, holder, runningMs, startsInMs };
         const [runningFor, startsIn] = [runningMs, startsInMs].map((ms) =>
           ms === undefined ? undefined : formatDuration(ms),
         );
-        yield toRow(json, [id, each, type, attempts, holder?.label, runningFor, startsIn, value]);
+        yield toRow(json, [
+          id,
+          each,
+          type,
+          schedule?.name,
+          attempts,
+          holder?.label,
+          runningFor,
+          startsIn,
+          value,
+        ]);
       }
     }
   }
-  const columns = ['ID', 'STATUS', 'TYPE', 'ATTEMPTS', 'HOLDER', 'RUNNING FOR', 'STARTS IN', 'VALUE'];
+  const columns = [
+    'ID',
+    'STATUS',
+    'TYPE',
+    'SCHEDULE',
+    'ATTEMPTS',
+    'HOLDER',
+    'RUNNING FOR',
+    'STARTS IN',
+    'VALUE',
+  ];
   await printRows(context, status === undefined ? 'jobs' : `${status} jobs`, columns, rows());
 }
 
@@ -57,7 +77,9 @@ export async function printSchedules(context: CommandContext, name: string): Pro
     for await (const schedule of context.db.queue(name).schedules()) {
       const { cron, timezone, nextRunAt, status, lastRun } = schedule;
       const [next, last] = [nextRunAt, lastRun?.dueAt].map((time) => time?.toJSON()?.replace(/\.\d+/u, ''));
-      const result = lastRun && `${lastRun.status} (job ${lastRun.jobId})`;
+      const result =
+        lastRun &&
+        `${lastRun.status} (job ${lastRun.jobId})${lastRun.error === undefined ? '' : `: ${lastRun.error}`}`;
       yield toRow(schedule, [schedule.name, cron, timezone, next, status, last, result]);
     }
   }

@@ -45,6 +45,9 @@ test('a user pauses a queue, sees that in the list, adds a job, and resumes', as
   await click(page, 'Add job');
   await page.getByLabel('Delay').fill('2h');
   await click(page, 'Add job', 'dialog');
+  await waitForText(page, 'the value is empty', 'dialog');
+  await page.locator('textarea').fill('later');
+  await click(page, 'Add job', 'dialog');
   await waitForText(page, 'Waiting 0Delayed 1', '.tabs');
 });
 

@@ -121,13 +121,11 @@ test('queue remove deletes a waiting job, and names the holder of a running one,
   store.put('a write advances the time', '');
   expect(await quorate(`queue remove mails ${running.id}`)).toMatchObject({
     code: 4,
-    err: expect.stringMatching(
-      /worker "web-1" has been running it for 1 min 30 s.*quorate lease revoke \d+/su,
-    ),
+    err: expect.stringMatching(/worker "web-1" has been running it for 1 min 30 s.*kill that worker/su),
   });
   expect((await quorate('queue remove mails 999')).code).toBe(3);
   expect((await quorate('queue jobs mails')).out).toBe(
-    `${running.id}\trunning\t-\t0\tweb-1\t1 min 30 s\t-\trunning\n${waiting.id}\twaiting\t-\t0\t-\t-\t-\twaiting\n`,
+    `${running.id}\trunning\t-\t-\t0\tweb-1\t1 min 30 s\t-\trunning\n${waiting.id}\twaiting\t-\t-\t0\t-\t-\t-\twaiting\n`,
   );
   expect(JSON.parse((await quorate('queue jobs mails --status running -o json')).out)).toMatchObject({
     holder: { label: 'web-1', token: running.token, lease: expect.stringMatching(/^\d+$/u) },
@@ -187,14 +185,16 @@ test('queue push adds a job with its options, and reports a duplicate', async ()
   expect((await quorate('queue push mails -', '')).code).toBe(2);
 });
 
-test('queue pause and resume say whether they changed the queue, and warn of a queue without jobs', async () => {
+test('queue pause and resume say whether they changed the queue, and warn of a new queue', async () => {
   await db.queue('mails').push('a');
   expect(await quorate('queue pause mails')).toEqual({ code: 0, out: 'true\n', err: '' });
   expect((await quorate('queue pause mails')).out).toBe('false\n');
   expect((await quorate('queue list')).out).toBe('mails\t1\t0\t0\t0\tpaused\n');
+  expect((await quorate('queue push mails b')).err).toContain('this queue is paused');
   expect((await quorate('queue resume mails')).out).toBe('true\n');
   expect(await db.queue('mails').isPaused()).toBe(false);
   expect((await quorate('queue pause mials')).err).toContain('check the name');
+  expect((await quorate('queue push mail a')).err).toContain('check the name');
 });
 
 test('queue run starts a schedule, and queue schedules shows that its job is dead', async () => {
@@ -203,7 +203,7 @@ test('queue run starts a schedule, and queue schedules shows that its job is dea
   const id = (await quorate('queue run reports yearly')).out.trim();
   await (await queue.take()).fail('no data', { retry: false });
   expect((await quorate('queue schedules reports')).out).toMatch(
-    new RegExp(`Z\\tdead \\(job ${id}\\)\\n$`, 'u'),
+    new RegExp(`Z\\tdead \\(job ${id}\\): no data\\n$`, 'u'),
   );
   expect((await quorate('queue run reports weekly')).code).toBe(3);
 });
