@@ -93,6 +93,8 @@ export class QueueSchedules {
       if (isIdentical) return null;
       return (lastRunMs) => [
         { put: this.#queue.key('template', name), value },
+        // `unschedule` of 0.3 leaves this key.
+        ...(stored === undefined ? [{ delete: this.#queue.key('lastJob', name) }] : []),
         ...this.#pushSteps({ name, stored, definition, value, runs: [] }, lastRunMs),
       ];
     };

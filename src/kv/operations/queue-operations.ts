@@ -231,8 +231,8 @@ function* claimJobs(
     const item = queue.find('item', id);
     // A key that fails this test is left over from a change by hand, and is only removed.
     if (item !== undefined && parseStoredJobId(id) !== null && queue.find('running', id) === undefined) {
-      const job = { ...queue.job(dir, id), startedAtMs };
-      const encoded = encodeState(job);
+      const job = queue.job(dir, id);
+      const encoded = encodeState({ ...job, startedAtMs });
       if (!batch.add(id, item, encoded)) break;
       queue.put('running', id, encoded, { lease });
       claimed.set(id, job);

@@ -6,12 +6,13 @@ import { type JobState, type LastJob, parseLastJob } from '../../ops/queue-recor
 import { keyToLatin1 } from '../tables/key-text.ts';
 import { encodeJson, NO_EXPIRY, type QueueState, type StoredQueue } from './stored-queue.ts';
 
-/** Records the jobs that one take has claimed, given by ID. The retry of an earlier job replaces no record. */
+/** Records the jobs that one take has claimed, with their states before the claim. Only a first start counts. */
 export function recordStarts(queue: StoredQueue, jobs: ReadonlyMap<string, JobState>): void {
   // A revision may change each key only once.
   const lastJobs = new Map<string, LastJob>();
-  for (const [job, { schedule, occurrenceMs, error }] of jobs) {
-    if (schedule !== undefined && error === undefined) {
+  for (const [job, { schedule, occurrenceMs, error, startedAtMs }] of jobs) {
+    // A job that has failed at level 0.3 has no start time.
+    if (schedule !== undefined && startedAtMs === undefined && error === undefined) {
       lastJobs.set(toKeyText(schedule), { job, occurrenceMs, isDone: false });
     }
   }

@@ -79,13 +79,15 @@ export class QueueDraft {
     return this.#state.rules === '0.4' && this.get(`${queue}paused/`) !== undefined;
   }
 
-  /** Records the last of the claimed jobs of each schedule that has not failed before. */
-  recordStarts(queue: string, ids: readonly string[]): void {
+  /** Records the last of the claimed jobs of each schedule that has not started before. */
+  recordStarts(queue: string, dir: string, ids: readonly string[]): void {
     const keys = ids.map((id) => {
-      return this.job(`${queue}running/${id}`).error === undefined ? this.lastJobKey(queue, id) : undefined;
+      const { error, startedAtMs } = new QueueDraft(this.#before).job(`${queue}${dir}/${id}`);
+      return (error ?? startedAtMs) === undefined ? this.lastJobKey(queue, id) : undefined;
     });
-    for (const [at, key] of keys.entries()) {
-      if (key === undefined || keys.lastIndexOf(key) > at) continue;
+    for (const key of new Set(keys)) {
+      if (key === undefined) continue;
+      const at = keys.lastIndexOf(key);
       if (this.get(`${queue}schedule/${parseQueueKey(key)?.id}`) === undefined) continue;
       const { occurrenceMs } = this.job(`${queue}running/${ids[at]}`);
       this.put(key, jsonBytes({ job: ids[at], occurrenceMs, isDone: false }));

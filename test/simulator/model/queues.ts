@@ -161,11 +161,11 @@ function endAndClaim(
         : equalShare(draft, queue, request);
   const candidates = offered.slice(0, share).filter((id) => !endOf.has(id));
   const jobs = claimJobs(draft, queue, candidates, { dir, lease });
+  const ids = claims().filter((id) => !earlier.has(id));
+  draft.recordStarts(queue, dir, ids);
   const alone = `${queue}alone/${workerIdOf(lease)}`;
   if (dir === 'suspect' && !hasOneSlot(request)) draft.create(alone, textToBytes(''), lease);
   else draft.delete(alone);
-  const ids = claims().filter((id) => !earlier.has(id));
-  draft.recordStarts(queue, ids);
   const worker = {
     ...parseWorkerState(utf8Text(request.worker)),
     clusterMs,

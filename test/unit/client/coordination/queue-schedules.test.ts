@@ -616,6 +616,17 @@ test('the success of an earlier job does not hide that the last run is dead', as
   }
 });
 
+test('an earlier job that was given back does not become the last run again', async () => {
+  await queue.schedule('nightly', NIGHTLY, 'a');
+  await queue.runSchedule('nightly');
+  const earlier = await queue.take();
+  const { id } = await queue.runSchedule('nightly');
+  await (await queue.take()).fail('last', { retry: false });
+  await earlier.giveBack();
+  await (await queue.take()).done();
+  expect(await lastRun()).toMatchObject({ jobId: id, status: 'dead' });
+});
+
 // Guarantees: QUEUE-17
 test('a transaction creates and deletes a schedule with its other writes, or not at all', async () => {
   const create = (fails: boolean) =>
