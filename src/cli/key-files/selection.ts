@@ -4,7 +4,7 @@ import { FINAL_SEPARATOR } from '../../client/arguments/delete-ranges.ts';
 import type { ImportEntry } from '../../client/import/index.ts';
 import { findInvisibleText } from '../../wire/bytes/misleading-text.ts';
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
-import { type FileEntry, type KeyFile, lineError } from './formats/key-file.ts';
+import { type ExportScope, type FileEntry, type KeyFile, lineError } from './formats/key-file.ts';
 
 /** The errors with which the SDK rejects the entry that it has read last. */
 const ENTRY_ERRORS = new Set(['DUPLICATE_KEY', 'KEY_TOO_LARGE', 'VALUE_TOO_LARGE', 'REQUEST_TOO_LARGE']);
@@ -41,11 +41,13 @@ export class Selection {
     const { entries, export: scope } = this.#file;
     const prefix = Buffer.from(scope === undefined ? '' : this.#prefix);
     let selected = 0;
+    let hasForeignKeys = false;
     this.#outside = 0;
     for await (const entry of typeof entries === 'function' ? entries() : entries) {
       const key = prefix.length === 0 ? entry.key : withoutPrefix(Buffer.from(entry.key), prefix);
       if (key === null) {
         this.#outside += 1;
+        hasForeignKeys ||= !isExported(entry, scope);
         continue;
       }
       if (scope === undefined) checkVisible(entry);
@@ -54,7 +56,7 @@ export class Selection {
       yield { key, value: entry.value, ttlMs: entry.ttlMs };
       this.#current = null;
     }
-    this.#check(selected);
+    this.#check(selected, { hasForeignKeys });
   }
 
   notices(): readonly string[] {
@@ -73,12 +75,12 @@ export class Selection {
     return invalidArgumentError(place + error.message);
   }
 
-  #check(selected: number): void {
+  #check(selected: number, { hasForeignKeys }: { readonly hasForeignKeys: boolean }): void {
     const prefix = shellQuote(this.#prefix);
     const scope = this.#file.export;
     const exported = [...(scope?.prefixes ?? [])];
     const isComplete = exported.some((each) => this.#prefix.startsWith(each));
-    if (selected === 0 && this.#outside > 0 && !(this.#prune && isComplete)) {
+    if (selected === 0 && this.#outside > 0 && !(this.#prune && isComplete && !hasForeignKeys)) {
       throw invalidArgumentError(
         `no key in the file begins with ${prefix}`,
         'an export has full keys, so --prefix selects among them, and is not put before them',
@@ -113,6 +115,12 @@ function checkVisible({ key, line }: FileEntry): void {
   const message = `the key ${JSON.stringify(key)} ${problem}`;
   const hint = 'correct the key, or if it is intended, import it from JSON Lines';
   throw line === undefined ? invalidArgumentError(message, hint) : lineError(line, message, hint);
+}
+
+/** Whether the header of an export covers the key. If not, the file was edited, and the header proves nothing. */
+function isExported({ key }: FileEntry, scope: ExportScope | undefined): boolean {
+  const prefixes = Array.from(scope?.prefixes ?? [], (prefix) => Buffer.from(prefix));
+  return prefixes.some((prefix) => withoutPrefix(Buffer.from(key), prefix) !== null);
 }
 
 function withoutPrefix(key: Buffer, prefix: Buffer): Buffer | null {

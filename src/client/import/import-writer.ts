@@ -25,7 +25,10 @@ export interface ImportStep {
   readonly value?: Uint8Array;
   readonly ttlMs?: number | undefined;
   /** If this does not hold, the transaction continues without the step. */
-  readonly when?: { readonly operator: '=' | '!='; readonly modRevision: number };
+  readonly when?: { readonly operator: '=' | '!=' } & (
+    | { readonly modRevision: number }
+    | { readonly lease: 0n }
+  );
 }
 
 export interface PutStep extends ImportStep {
@@ -130,7 +133,9 @@ export class ImportWriter {
 
   async #send(batch: readonly ImportStep[]): Promise<void> {
     const [first] = batch;
-    if (batch.length === 1 && first?.value !== undefined) return await this.#put(first, first.value);
+    if (first?.value !== undefined && this.bytesOf(first) + REQUEST_BYTES > this.#maxRequestBytes()) {
+      return await this.#put(first, first.value);
+    }
     const groups = Array.from({ length: Math.ceil(batch.length / GROUP_STEPS) }, (_, at) => ({
       txn: { do: batch.slice(at * GROUP_STEPS, (at + 1) * GROUP_STEPS).map((step) => this.#toTxnStep(step)) },
     }));
@@ -145,7 +150,12 @@ export class ImportWriter {
 
   /** A put of the largest size does not fit into a transaction. */
   async #put({ key, ttlMs, when }: ImportStep, value: Uint8Array): Promise<void> {
-    const options = { ...this.#limits, ...this.#fence, ttlMs, ifAbsent: when !== undefined };
+    const options = {
+      ...this.#limits,
+      ...this.#fence,
+      ttlMs,
+      ifAbsent: when !== undefined && 'modRevision' in when,
+    };
     try {
       this.#revision = (await this.#keys.put(key, value, options)).revision;
     } catch (error) {

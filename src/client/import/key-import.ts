@@ -251,7 +251,7 @@ export class KeyImport<In> {
     const { changes, guards } = this.#sizes;
     const hasPuts = changes.steps > this.#deletes.length;
     // Another client may have written an unchanged key since the comparison. If there is room, the transaction
-    // then writes that key too, so that two concurrent imports do not leave a mix of their values.
+    // then writes that key too, so that every key of the import gets its value in the same revision.
     const hasGuards = this.#writer.fits({
       steps: changes.steps + guards.steps,
       bytes: changes.bytes + guards.bytes,
@@ -287,7 +287,9 @@ export class KeyImport<In> {
 
   #withCondition(put: PutStep, effect: Effect): PutStep {
     if (typeof effect === 'number') return { ...put, when: { operator: '!=', modRevision: effect } };
-    return this.#options.ifAbsent === true ? { ...put, when: { operator: '=', modRevision: 0 } } : put;
+    if (this.#options.ifAbsent === true) return { ...put, when: { operator: '=', modRevision: 0 } };
+    // The key may have got a lease since the comparison.
+    return put.ttlMs !== undefined && this.#mayRead ? { ...put, when: { operator: '=', lease: 0n } } : put;
   }
 
   #count(kind: 'changes' | 'guards', step: ImportStep): void {

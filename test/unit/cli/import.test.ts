@@ -161,6 +161,8 @@ test.each<[string, string | Buffer, string]>([
   ['a.json', '{"a": SECRET}', 'line 1, column 7'],
   ['a.json', '['.repeat(100_000), 'nesting exceeds'],
   ['a.json', '"SECRET"', 'a single value'],
+  ['a.csv', 'a,1\nb,\nkey,value\nz,3\n', 'line 1: the row above the header may be a key'],
+  ['a.yaml', Buffer.alloc(32 * 1024 * 1024 + 1, '#'), 'exceeds 33554432 bytes'],
   ['a.yaml', 'a: 1\ntheme:\n  color: #SECRET\n', 'the # begins a comment, so the key has no value'],
   ['a.yaml', 'path: "C:\\Users\\SECRET"\n', 'single quotes'],
   [
@@ -248,6 +250,15 @@ describe('--prune', () => {
       expect(await contents('')).toEqual({ other: '1' });
     },
   );
+
+  test('rejects an export whose keys were moved to another prefix', async () => {
+    await db.put('app/a', '1');
+    const moved = (await quorate('export --prefix app/')).out.replace('"app/a"', '"new/a"');
+    expect((await quorate('import - --prefix app/ --prune', moved)).err).toContain(
+      'no key in the file begins',
+    );
+    expect(await contents()).toEqual({ a: '1' });
+  });
 
   test.each([
     ['a.json', '{"a": 1}', '--prune', 'requires a prefix that ends with a separator'],

@@ -227,3 +227,11 @@ test.each<[string, (db: Db) => Promise<unknown>]>([
   await expect(call(db)).rejects.toThrow(message);
   expect(store.revision).toBe(2);
 });
+
+test('an entry with a TTL does not replace a lease that its key gets during the import', async () => {
+  const { id: lease } = await db.leases.grant({ ttlMs: 60_000 });
+  const put = { type: 'put', key: Buffer.from('a'), value: Buffer.from('live'), lease } as const;
+  const onProgress = beforeFirstWrite(() => store.apply({ ...put, conditions: [], returnPrevious: false }));
+  const result = await importKeys(db, [{ key: 'a', value: 'old', ttlMs: 1_000 }], { onProgress });
+  expect([result.skipped, (await db.get('a'))?.lease]).toEqual([1, lease]);
+});

@@ -7,6 +7,7 @@ import { type FileEntry, type KeyFile, lineError, noticeOf } from './key-file.ts
 const DELIMITERS = [',', ';', '\t', '|'];
 /** A title is short, and each line before the header is parsed once for each delimiter. */
 const MAX_TITLE_LINES = 100;
+const HAS_TEXT = /[^\s,;|"]/u;
 const OPTIONS = { record_delimiter: '\n', relax_column_count: true, trim: true } as const satisfies Options;
 
 interface Header {
@@ -44,7 +45,7 @@ export function readCsv(text: string): KeyFile {
     );
   }
   const ignored = columns.filter((name) => !['key', 'value', ''].includes(name));
-  const titleLines = title.filter((each) => /[^\s,;|"]/u.test(each)).length;
+  const titleLines = title.filter((each) => HAS_TEXT.test(each)).length;
   const notices = [
     ...(titleLines === 0 ? [] : [`lines above the header skipped: ${titleLines}`]),
     ...noticeOf('columns skipped', ignored),
@@ -85,15 +86,16 @@ function checkHeader({ title, delimiter, columns }: Header): void {
   const repeated = ['key', 'value'].find((name) => columns.indexOf(name) !== columns.lastIndexOf(name));
   if (repeated !== undefined) throw lineError(title.length + 1, `the column ${repeated} appears twice`);
   // Sorting a sheet can move its header below some keys, which would be lost with the title.
-  const above = cellsOf(title.at(-1) ?? '', delimiter);
-  if (
-    !/^[^\s#]+$/u.test(above[columns.indexOf('key')] ?? '') ||
-    (above[columns.indexOf('value')] ?? '') === ''
-  ) {
-    return;
-  }
+  const rows = title.map((line) => cellsOf(line, delimiter));
+  const lastEmpty = title.findLastIndex((line) => !HAS_TEXT.test(line));
+  const at = rows.findLastIndex(
+    (cells) =>
+      /^[^\s#]+$/u.test(cells[columns.indexOf('key')] ?? '') &&
+      (cells[columns.indexOf('value')] ?? '') !== '',
+  );
+  if (at <= lastEmpty) return;
   throw lineError(
-    title.length,
+    at + 1,
     'the row above the header may be a key or a title',
     'move the header above all keys, or put an empty row below the title',
   );

@@ -5,6 +5,7 @@ import { JsonError, parseJsonKeepingNumbers } from '../../../wire/bytes/strict-j
 import { encodingOf } from '../../../wire/bytes/text-file.ts';
 import { invalidArgumentError } from '../../../wire/errors.ts';
 import type { FileKindName } from '../../../wire/snapshots/file-kinds.ts';
+import { runUntilInterrupted } from '../../terminal/blocking-work.ts';
 import { inputName, readFileHeader } from '../../terminal/files.ts';
 import { parseText, readTextBytes } from '../../terminal/text-input.ts';
 import type { KeyFile, KeyFileFormat } from './key-file.ts';
@@ -27,6 +28,8 @@ const EXTENSIONS: ReadonlyMap<string, KeyFileFormat> = new Map([
 ]);
 /** The beginning of a key in JSON Lines, also with sorted fields. */
 const KEY_LINE = /^\s*\{ *"(?:key|value|createRevision)" *:/u;
+/** The parser needs about 35 times as much memory. */
+const MAX_YAML_BYTES = 32 * 1024 * 1024;
 const CSV_HINT = 'save the sheet as "CSV UTF-8"';
 const READABLE_KINDS: readonly FileKindName[] = [
   'etcdJson',
@@ -50,12 +53,19 @@ export async function openKeyFile(
   if (format === 'jsonl') return openKeyLines(file, inputName(name));
   const read = await loadReader(format, flags);
   const bytes = await readTextBytes(file, inputName(name));
+  if (format === 'yaml' && bytes.length > MAX_YAML_BYTES) {
+    throw invalidArgumentError(
+      `${inputName(name)} exceeds ${MAX_YAML_BYTES} bytes`,
+      'split it, or use JSON Lines',
+    );
+  }
   beforeParse(bytes.length);
-  return parseText(
-    bytes,
-    { name: inputName(name), kind: READABLE_KINDS, ...(format === 'csv' && { encodingHint: CSV_HINT }) },
-    read,
-  );
+  const source = {
+    name: inputName(name),
+    kind: READABLE_KINDS,
+    ...(format === 'csv' && { encodingHint: CSV_HINT }),
+  };
+  return runUntilInterrupted(() => parseText(bytes, source, read));
 }
 
 async function formatOf(file: string, name: string): Promise<KeyFileFormat> {
