@@ -75,9 +75,9 @@ async function writeCode() {
   // esbuild splits only ES modules, so each of them is converted to CommonJS.
   for (const file of files) {
     const bundled = withOriginalClassNames(await readFile(file, 'utf8'));
-    await writeFile(file, bundled);
-    // The declarations and the ES modules already have the doc comments. The second pass restores the layout.
+    // The declarations already have the doc comments. The second pass restores the layout.
     const withoutComments = await transform(bundled, { minifyWhitespace: true });
+    await writeFile(file, (await transform(withoutComments.code, { target: TARGET })).code);
     const { code } = await transform(withoutComments.code, {
       target: TARGET,
       format: 'cjs',
