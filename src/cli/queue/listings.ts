@@ -59,6 +59,7 @@ export async function printJobs(
     'VALUE',
   ];
   await printRows(context, status === undefined ? 'jobs' : `${status} jobs`, columns, rows());
+  if (await context.db.queue(name).isPaused()) context.printNotice('this queue is paused');
 }
 
 export async function printDeadLetterJobs(context: CommandContext, name: string): Promise<void> {

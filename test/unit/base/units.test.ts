@@ -140,7 +140,7 @@ test('no other input reads a unit', () => {
 
 test('a duration that would overflow a timer is accepted only for lifetimes and ages', () => {
   const lifetimeOrAge =
-    /ttl|--expires|touch|lease grant|--days|Retention|HTTP \w+ (since|every|maxLag|maxStaleness|minUptime)Ms/iu;
+    /ttl|--expires|push --delay|touch|lease grant|--days|Retention|HTTP \w+ (since|every|maxLag|maxStaleness|minUptime)Ms/iu;
   const delays = DURATIONS.filter(({ name }) => !lifetimeOrAge.test(name));
   expect(delays.filter((input) => valueOf(input, `${MAX_TIMER_MS + 1}ms`) !== null)).toEqual([]);
 });

@@ -190,6 +190,7 @@ test('queue pause and resume say whether they changed the queue, and warn of a n
   expect(await quorate('queue pause mails')).toEqual({ code: 0, out: 'true\n', err: '' });
   expect((await quorate('queue pause mails')).out).toBe('false\n');
   expect((await quorate('queue list')).out).toBe('mails\t1\t0\t0\t0\tpaused\n');
+  expect((await quorate('queue jobs mails')).err).toBe('this queue is paused\n');
   expect((await quorate('queue push mails b')).err).toContain('this queue is paused');
   expect((await quorate('queue resume mails')).out).toBe('true\n');
   expect(await db.queue('mails').isPaused()).toBe(false);

@@ -45,6 +45,7 @@ const EXPLAINED_BY: Readonly<Record<string, readonly FindingCause[]>> = {
   CertificateExpiringSoon: ['certificate-expiring', 'certificate-expired'],
   BackupOverdue: ['backup-stopped', 'backup-overdue'],
   ArchiveStalled: ['backup-failing'],
+  QueuePaused: ['queue-paused'],
   DrillOverdue: ['drill-overdue'],
   VersionSkew: ['version-skew'],
 };
