@@ -96,8 +96,9 @@ export function AddJobButton({ queue }: OfQueue): VNode {
       act: async () => {
         const options = { type: job.type.trim() || undefined, delayMs: parseDuration('delay', job.delay) };
         const value = draftToBytes(job.draft);
-        if (value.length === 0)
+        if (value.length === 0) {
           throw new Error('the value is empty: enter the payload that the workers expect');
+        }
         const { id } = await db.queue(queue).push(value, options);
         return `Job ${id} was added.`;
       },
