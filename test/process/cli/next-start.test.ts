@@ -7,6 +7,7 @@ import { chmod, cp, mkdir, readdir, readFile, rename, rm, writeFile } from 'node
 import path from 'node:path';
 import { expect, test } from 'vitest';
 
+import { decodeIdentity, IDENTITY_FILE } from '../../../src/storage/directory/identity.ts';
 import { NO_SPONTANEOUS_ELECTION, startCluster } from '../../support/cluster.ts';
 import { waitFor } from '../../support/harness/wait-for.ts';
 import { TestAuthority } from '../../support/test-authority.ts';
@@ -111,8 +112,12 @@ test('each fault is reported immediately, and no longer when it is undone', {
 test('a node whose files are moved or deleted says so, while it is idle and when a write stops it', async () => {
   await using cluster = await startCluster({ nodes: 1 });
   const node = cluster.node('n1');
-  // A new cluster writes its feature level just after it is ready.
-  await waitFor('its last write', async () => (await node.status()).level !== '0.3' || undefined);
+  // A new cluster raises its feature level just after it is ready, and then stores that membership.
+  const file = path.join(node.dataDir, IDENTITY_FILE);
+  await waitFor(
+    'its last write',
+    async () => decodeIdentity(await readFile(file), node.dataDir).membership ?? undefined,
+  );
   for (const fault of [moved(node.dataDir), replacedByCopy(node.dataDir)]) {
     const undo = await fault();
     expect(await quorate(['status', '--check', ...PATIENT, '--endpoints', node.client])).toMatchObject({

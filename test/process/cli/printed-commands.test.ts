@@ -103,6 +103,8 @@ test('for every problem that prevents a node from joining, the printed command r
   for (const { id, client } of cluster.nodes) {
     await waitFor(`${id} to respond`, () => readStatus({ client, tls }, STATUS_UNDER_FAULTS_TIMEOUT_MS));
   }
+  // A node responds before it has opened its log, but takes no part in a recovery until then.
+  await printed(n1, /(joined the cluster)/u);
   expect(await shell.type(await printed(n4, /(quorate recover --dry-run)/u))).not.toBe('');
   const endpoints = `--endpoints ${cluster.nodes.map(({ client }) => client).join()}`;
   const dryRun = await shell.type(`quorate recover --dry-run --bump-revision 5000000 ${endpoints}`);
