@@ -6,7 +6,7 @@
  *   started 123 · exited 123 · directory /tmp/x
  */
 import { spawnSync } from 'node:child_process';
-import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, readlinkSync, rmSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { setTimeout as pause } from 'node:timers/promises';
 
@@ -36,7 +36,7 @@ for (const dir of dirs) {
     const others = atWorkIn(dir);
     if (others.length === 0) break;
     // The owner was killed after it had started a process and before it had registered it.
-    for (const pid of others) if (commandOf(pid).startsWith(process.execPath)) kill(pid);
+    for (const pid of others) if (runsNodejs(pid)) kill(pid);
     await pause(10);
   }
   // Lazy, because a killed process can still use the mount for a moment. The kernel frees it after that.
@@ -66,6 +66,15 @@ function commandOf(pid: number): string {
     return readFileSync(`/proc/${pid}/cmdline`, 'utf8');
   } catch {
     return '';
+  }
+}
+
+/** The command line does not tell, because a service file starts `node` without its path. */
+function runsNodejs(pid: number): boolean {
+  try {
+    return readlinkSync(`/proc/${pid}/exe`) === process.execPath;
+  } catch {
+    return false;
   }
 }
 
