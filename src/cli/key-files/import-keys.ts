@@ -17,7 +17,6 @@ import { Selection } from './selection.ts';
 
 export interface ImportFlags extends FormatFlags {
   readonly prefix?: string;
-  readonly prune?: boolean;
   readonly ifAbsent?: boolean;
   readonly dryRun?: boolean;
   readonly fence?: LockToken;

@@ -268,6 +268,7 @@ describe('--prune', () => {
     ['a.yaml', '# nothing\n', '', 'the file has no keys'],
     ['a.env', '', '', 'the file has no keys'],
     ['a.csv', 'key,value\n', '', 'the file has no keys'],
+    ['a.csv', 'a,1\n\nkey,value\nz,3\n', '', 'line 1: the row above the header may be a key'],
     ['a.json', '[]', '', 'the file has no keys'],
     ['a.json', `{${ETCD_HEADER}}`, '', 'the file has no keys'],
     ['a.json', ETCD_PARTIAL, '', 'the export is incomplete'],

@@ -18,10 +18,10 @@ interface Header {
   readonly columns: readonly string[];
 }
 
-export function readCsv(text: string): KeyFile {
+export function readCsv(text: string, { prune = false }: { readonly prune?: boolean }): KeyFile {
   const header = findHeader(text);
   const { title, delimiter, columns } = header;
-  checkHeader(header);
+  checkHeader(header, { prune });
   const entries: FileEntry[] = [];
   let line = title.length + 1;
   const onRecord = (cells: string[]): null => {
@@ -82,22 +82,23 @@ function cellsOf(line: string, delimiter: string): readonly string[] {
   }
 }
 
-function checkHeader({ title, delimiter, columns }: Header): void {
+function checkHeader({ title, delimiter, columns }: Header, { prune }: { readonly prune: boolean }): void {
   const repeated = ['key', 'value'].find((name) => columns.indexOf(name) !== columns.lastIndexOf(name));
   if (repeated !== undefined) throw lineError(title.length + 1, `the column ${repeated} appears twice`);
   // Sorting a sheet can move its header below some keys, which would be lost with the title.
   const rows = title.map((line) => cellsOf(line, delimiter));
-  const lastEmpty = title.findLastIndex((line) => !HAS_TEXT.test(line));
+  // An empty row ends a title, but is too little proof for deleting the keys above it.
+  const titleEnd = prune ? -1 : title.findLastIndex((line) => !HAS_TEXT.test(line));
   const at = rows.findLastIndex(
     (cells) =>
       /^[^\s#]+$/u.test(cells[columns.indexOf('key')] ?? '') &&
       (cells[columns.indexOf('value')] ?? '') !== '',
   );
-  if (at <= lastEmpty) return;
+  if (at <= titleEnd) return;
   throw lineError(
     at + 1,
     'the row above the header may be a key or a title',
-    'move the header above all keys, or put an empty row below the title',
+    `move the header above all keys, or ${prune ? 'delete' : 'put an empty row below'} the title`,
   );
 }
 

@@ -16,6 +16,7 @@ import { flattenTree, isFields } from './tree.ts';
 export interface FormatFlags {
   readonly format?: KeyFileFormat;
   readonly depth?: number;
+  readonly prune?: boolean;
 }
 
 const EXTENSIONS: ReadonlyMap<string, KeyFileFormat> = new Map([
@@ -94,8 +95,10 @@ async function loadReader(
     }
     case 'env':
       return (await import('./env.ts')).readEnv;
-    case 'csv':
-      return (await import('./csv.ts')).readCsv;
+    case 'csv': {
+      const { readCsv } = await import('./csv.ts');
+      return (text) => readCsv(text, flags);
+    }
   }
 }
 
