@@ -31,11 +31,12 @@ async function waiting(nodes: readonly LocalNode[]): Promise<void> {
 }
 
 /** Sends `init` without the wait for greetings, which the command line has. */
-async function initAtOnce({ client }: LocalNode, timeoutMs = 20_000): Promise<Response> {
+async function initAtOnce({ client }: LocalNode, timeoutMs = 20_000, body = ''): Promise<Response> {
   const headers = { 'quorate-request': '1' };
   return await fetch(`http://${client}/v1/init?minUptimeMs=0&timeoutMs=${timeoutMs}`, {
     method: 'POST',
     headers,
+    body,
   });
 }
 
@@ -224,12 +225,17 @@ test('with TLS, init needs a certificate, takes the first rules, and is in the a
   ]);
 });
 
-test('without TLS, init rejects first rules that nobody could change', async () => {
+test('without TLS, init rejects first rules that nobody could change, and malformed ones', async () => {
   await using cluster = await planCluster({ nodes: 1 });
   const rules = path.join(cluster.backend.dir, 'rules');
   await writeFile(rules, 'user app  readwrite app/*\n');
   cluster.node('n1').launch();
   expect((await at(cluster.nodes, 'init', '--access', rules)).err).toContain('needs a password');
+  const malformed = await initAtOnce(cluster.node('n1'), 20_000, 'usr app');
+  expect([malformed.status, await malformed.text()]).toEqual([
+    400,
+    expect.stringContaining('CONFIG_INVALID'),
+  ]);
   expect(await clusterIds(cluster)).toEqual([null]);
 });
 

@@ -76,6 +76,7 @@ function headersOf(type: string): OutgoingHttpHeaders {
 /** The HTTP status for each error code. Codes that are not listed have the status 500. */
 export const HTTP_STATUS: Partial<Record<ErrorCode, number>> = {
   INVALID_ARGUMENT: 400,
+  CONFIG_INVALID: 400,
   UNAUTHENTICATED: 401,
   PERMISSION_DENIED: 403,
   ACCESS_CHANGE_REJECTED: 409,
