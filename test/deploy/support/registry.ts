@@ -45,6 +45,7 @@ export async function startRegistry(): Promise<Registry> {
     // `npm test` passes its own configuration down in variables, which would override the file.
     npm_config_userconfig: path.join(dir, '.npmrc'),
     npm_config_registry: url,
+    npm_config_loglevel: 'notice',
     YARN_NPM_REGISTRY_SERVER: url,
     YARN_UNSAFE_HTTP_WHITELIST: '127.0.0.1',
   };
