@@ -3,21 +3,27 @@
  */
 import { median } from '../../test/support/trials/figures.ts';
 
-export interface Bar {
+export interface Row {
   readonly title: string;
   /** The quantity that is compared, such as `time`. */
   readonly quantity: string;
   readonly isLessBetter: boolean;
+  /** For the local disk, and for the cloud. */
+  readonly bars: readonly Bar[];
+}
+
+interface Bar {
   /** One ratio for each repeat. */
   readonly ratios: readonly number[];
   /** The ratios for the first seconds of a load. May be empty. */
   readonly earlyRatios: readonly number[];
 }
 
-const WIDTH = 1_000;
+const WIDTH = 1_060;
 const MARGIN = 20;
 const HEAD_HEIGHT = 84;
-const ROW_HEIGHT = 24;
+const ROW_HEIGHT = 28;
+const BAR_HEIGHT = 10;
 /** The position of the ratio 1. */
 const CENTER = 620;
 const DOUBLING_WIDTH = 44;
@@ -42,20 +48,21 @@ const STYLE = `
     .mark { stroke: #e6edf3 }
   }`;
 
-/** Sorts the bars from the largest win to the largest loss. */
-export function chart(title: string, bars: readonly Bar[]): string {
-  const bottom = HEAD_HEIGHT + bars.length * ROW_HEIGHT;
-  const sorted = bars.toSorted((a, b) => xOf(b, median(b.ratios)) - xOf(a, median(a.ratios)));
+/** Sorts the rows from the largest win to the largest loss. */
+export function chart(title: string, rows: readonly Row[]): string {
+  const bottom = HEAD_HEIGHT + rows.length * ROW_HEIGHT;
+  const sorted = rows.toSorted((a, b) => advantageOf(b) - advantageOf(a));
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${WIDTH} ${bottom + MARGIN}" role="img" aria-label="${escaped(title)}">`,
     `<style>${STYLE}\n</style>`,
     `<rect class="ground" width="${WIDTH}" height="${bottom + MARGIN}" rx="8"/>`,
     `<text class="title" x="${MARGIN}" y="32">${escaped(title)}</text>`,
-    `<text class="note" x="${MARGIN}" y="52">Bar: median. Line: all repeats. Ring: first seconds of the load.</text>`,
+    `<text class="note" x="${MARGIN}" y="52">Upper bar: local disk. Lower bar: cloud.</text>`,
+    `<text class="note" x="${MARGIN}" y="70">Bar: median. Line: all repeats. Ring: first seconds of the load.</text>`,
     `<text x="${CENTER - MARGIN}" y="52" text-anchor="end">← etcd is better</text>`,
     `<text x="${CENTER + MARGIN}" y="52">Quorate is better →</text>`,
     ...TICKS.map((doublings) => tickAt(doublings, bottom)),
-    ...sorted.map((bar, row) => barAt(bar, HEAD_HEIGHT + (row + 0.5) * ROW_HEIGHT)),
+    ...sorted.map((row, index) => rowAt(row, HEAD_HEIGHT + (index + 0.5) * ROW_HEIGHT)),
     '</svg>\n',
   ].join('\n');
 }
@@ -68,22 +75,33 @@ function tickAt(doublings: number, bottom: number) {
   ].join('');
 }
 
-/** Draws a bar whose vertical center is at `y`. */
-function barAt(bar: Bar, y: number) {
-  const { title, quantity, ratios, earlyRatios } = bar;
-  const x = xOf(bar, median(ratios));
+/** Draws a row whose vertical center is at `y`. */
+function rowAt(row: Row, y: number) {
+  const { title, quantity, bars } = row;
+  const medians = bars.map(({ ratios }) => `${median(ratios).toFixed(2)}×`).join(', ');
   return [
     `<text x="${MARGIN}" y="${y + 4}">${escaped(title)}</text>`,
-    `<rect class="${x < CENTER ? 'loss' : 'win'}" x="${Math.min(x, CENTER)}" y="${y - 8}" width="${Math.max(1, Math.abs(x - CENTER))}" height="16"/>`,
-    `<line class="mark" x1="${xOf(bar, Math.min(...ratios))}" x2="${xOf(bar, Math.max(...ratios))}" y1="${y}" y2="${y}"/>`,
-    earlyRatios.length === 0
-      ? ''
-      : `<circle class="mark" cx="${xOf(bar, median(earlyRatios))}" cy="${y}" r="4"/>`,
-    `<text x="${CENTER + MAX_DOUBLINGS * DOUBLING_WIDTH + MARGIN}" y="${y + 4}">${median(ratios).toFixed(2)}× the ${quantity}</text>`,
+    ...bars.map((bar, index) => barAt(row, bar, y + (index - (bars.length - 1) / 2) * (BAR_HEIGHT + 1))),
+    `<text x="${CENTER + MAX_DOUBLINGS * DOUBLING_WIDTH + MARGIN}" y="${y + 4}">${medians} the ${quantity}</text>`,
   ].join('');
 }
 
-function xOf({ isLessBetter }: Bar, ratio: number) {
+function barAt(row: Row, { ratios, earlyRatios }: Bar, y: number) {
+  const x = xOf(row, median(ratios));
+  return [
+    `<rect class="${x < CENTER ? 'loss' : 'win'}" x="${Math.min(x, CENTER)}" y="${y - BAR_HEIGHT / 2}" width="${Math.max(1, Math.abs(x - CENTER))}" height="${BAR_HEIGHT}"/>`,
+    `<line class="mark" x1="${xOf(row, Math.min(...ratios))}" x2="${xOf(row, Math.max(...ratios))}" y1="${y}" y2="${y}"/>`,
+    earlyRatios.length === 0
+      ? ''
+      : `<circle class="mark" cx="${xOf(row, median(earlyRatios))}" cy="${y}" r="4"/>`,
+  ].join('');
+}
+
+function advantageOf(row: Row) {
+  return median(row.bars.map(({ ratios }) => xOf(row, median(ratios))));
+}
+
+function xOf({ isLessBetter }: Row, ratio: number) {
   const doublings = Math.log2(isLessBetter ? 1 / ratio : ratio);
   return Math.round(CENTER + DOUBLING_WIDTH * Math.max(-MAX_DOUBLINGS, Math.min(MAX_DOUBLINGS, doublings)));
 }

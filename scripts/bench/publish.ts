@@ -1,49 +1,58 @@
 /**
- * Writes a run to docs/reference/benchmarks.md, with its chart and raw figures in the directory beside it.
+ * Writes docs/reference/benchmarks.md and its chart from two runs, on a local disk and in a cloud. Their raw
+ * figures are in the directory beside the page.
  */
-import { mkdir, rm, writeFile } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 
-import { type Bar, chart } from './chart.ts';
+import { chart, type Row } from './chart.ts';
 import { COSTS, FIGURES, type FigureName } from './figure-names.ts';
 import { comparison, measuredWorkloads, ratiosOf } from './report.ts';
-import type { Run } from './results.ts';
+import { type Run, readRun, writeRun } from './results.ts';
 import type { Workload } from './scenarios/contract.ts';
 
 const DOCS = new URL('../../docs/reference/', import.meta.url);
-export const RESULTS_FILE = fileURLToPath(new URL('benchmarks/results.json', DOCS));
+const LOCAL_FILE = fileURLToPath(new URL('benchmarks/local.json', DOCS));
+const CLOUD_FILE = fileURLToPath(new URL('benchmarks/cloud.json', DOCS));
 
 const CHART_TITLE = 'Quorate relative to etcd';
 
+export function publishedFileOf({ cloud }: { readonly cloud?: string }): string {
+  return cloud === undefined ? LOCAL_FILE : CLOUD_FILE;
+}
+
+/** Replaces the published run of the same kind, and keeps the other. */
 export async function publish(run: Run): Promise<void> {
-  const bars = measuredWorkloads(run)
-    .flatMap((workload) => workload.compared.map((name) => barOf(run, workload, name)))
-    .filter(({ ratios }) => ratios.length > 0);
-  const dir = new URL('benchmarks/', DOCS);
-  await rm(dir, { recursive: true, force: true });
-  await mkdir(dir);
-  await writeFile(RESULTS_FILE, `${JSON.stringify(run, null, 1)}\n`);
-  await writeFile(new URL('ratios.svg', dir), chart(CHART_TITLE, bars));
-  await writeFile(new URL('benchmarks.md', DOCS), page(run));
+  writeRun(publishedFileOf(run), run);
+  const runs = await Promise.all([LOCAL_FILE, CLOUD_FILE].filter(existsSync).map(readRun));
+  const rows = measuredWorkloads(...runs)
+    .flatMap((workload) => workload.compared.map((name) => rowOf(runs, workload, name)))
+    .filter(({ bars }) => bars.every(({ ratios }) => ratios.length > 0));
+  await writeFile(new URL('benchmarks/ratios.svg', DOCS), chart(CHART_TITLE, rows));
+  await writeFile(new URL('benchmarks.md', DOCS), page(runs));
   process.stderr.write(`written: ${fileURLToPath(new URL('benchmarks.md', DOCS))}\n`);
 }
 
-function barOf(run: Run, workload: Workload, name: FigureName): Bar {
+function rowOf(runs: readonly Run[], workload: Workload, name: FigureName): Row {
   const quantity = COSTS[name] ?? 'rate';
   const part = quantity === 'time' ? FIGURES[name].replaceAll(/^write downtime |, m?s$/gu, '') : quantity;
   return {
     title: workload.compared.length === 1 ? workload.about : `${workload.about}: ${part}`,
     quantity,
     isLessBetter: name in COSTS,
-    ratios: ratiosOf(run, workload, 'quorate', name),
-    earlyRatios: name === 'opsPerSecond' ? ratiosOf(run, workload, 'quorate', 'earlyPerSecond') : [],
+    bars: runs.map((run) => ({
+      ratios: ratiosOf(run, workload, 'quorate', name),
+      earlyRatios: name === 'opsPerSecond' ? ratiosOf(run, workload, 'quorate', 'earlyPerSecond') : [],
+    })),
   };
 }
 
-function page(run: Run) {
+function page(runs: readonly Run[]) {
   return `# Benchmarks
 
-This page compares the throughput, latency, resource usage and recovery times of Quorate and etcd on the same machine.
+This page compares the throughput, latency, resource usage and recovery times of Quorate and etcd on the same machine, once with a local disk and once
+with disks and a network like those of a cloud.
 
 The speed of a shared host can change twofold between measurements, so check the ranges in [the results](#results) before you rely on a difference.
 
@@ -51,9 +60,12 @@ The speed of a shared host can change twofold between measurements, so check the
 
 ## Method
 
-Three nodes and the load generator share one machine and communicate over loopback, so the ratios are more meaningful than the absolute numbers. The
+Three nodes and the load generator share one machine, so the ratios are more meaningful than the absolute numbers. The
 benchmark alternates between the two systems, and divides Quorate's result by etcd's for each pair of runs. It reports the median of these ratios,
 which can differ from the ratio of the two medians.
+
+With the local disk, all nodes share that disk and communicate over loopback. In the columns marked "cloud", each node has its own slower volume, and
+packets between nodes are delayed. Clients connect without a delay in both. The two setups are measured one after the other, so compare their ratios, and not their absolute figures.
 
 For throughput, warm clusters take turns with one second of load each, so that a change in the host's speed affects all of them. A cluster is paused
 outside its turn, so its background work cannot slow down another.
@@ -61,8 +73,8 @@ outside its turn, so its background work cannot slow down another.
 Both systems use their default settings. Quorate's election timeout is 300 ms and etcd's is 1,000 ms, so failover is also measured with etcd set to
 Quorate's timeouts. Gets are linearizable, and values are 256 bytes long unless the row gives a size. The workloads start from different states:
 
-- **Gets and small puts** run one after another on a cluster with 100,000 keys, unless the row says "new cluster". The figures for their first seconds
-  therefore show how running nodes respond to a new load.
+- **Gets and small puts** run one after another on a cluster with 100,000 keys, so the figures for their first seconds show how running nodes respond to a
+  new load. Rows that say "new cluster" start empty, and have no warm-up.
 - **Idle usage** is measured for 10 s on another cluster with 100,000 keys, once it has settled. The benchmark waits for 30 to 90 s, until three consecutive
   5 s samples differ by at most 30% in CPU time and 5% in memory.
 - **Rows with mTLS and RBAC** repeat the gets and puts on a second cluster, which requires certificates from clients and peers. The client's certificate
@@ -91,17 +103,17 @@ cover the 6 s after each procedure.
 
 ## Results
 
-These figures are from the last published run, which may be older than this version of Quorate.
+These figures are from the last published runs, which may be older than this version of Quorate. They are medians, and ranges are shown as [min..max].
 
-${comparison(run)}
+${comparison(runs)}
 
 ## Raw results
 
-The repository has every sample in \`docs/reference/benchmarks/results.json\`, with the date and commit of the run. In a clone, this command prints
+The repository has every sample in \`local.json\` and \`cloud.json\` of \`docs/reference/benchmarks\`, with the date and commit of each run. In a clone, this command prints
 all figures of each workload with their ranges, including CPU time per operation and peak memory:
 
 \`\`\`sh
-npm run bench -- --from docs/reference/benchmarks/results.json
+npm run bench -- --from docs/reference/benchmarks/local.json
 \`\`\`
 `;
 }

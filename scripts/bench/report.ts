@@ -1,4 +1,4 @@
-/** Formats a run as Markdown: the comparison that is published, and a report with all figures. */
+/** Formats runs as Markdown: the comparison that is published, and a report with all figures. */
 import { figure, median, spread as spreadOf, table } from '../../test/support/trials/figures.ts';
 import {
   COSTS,
@@ -19,6 +19,12 @@ interface RepeatFigures {
   readonly value: Figures;
 }
 
+/** One run's part of a table. The parts of several runs are joined by the labels of their rows. */
+interface Columns {
+  readonly head: readonly string[];
+  readonly rows: readonly { readonly labels: readonly string[]; readonly cells: readonly string[] }[];
+}
+
 /** Ratios are relative to this contender. */
 const PEER = 'etcd';
 /** Above this share of the processors for other processes, figures are unreliable. */
@@ -27,7 +33,7 @@ const MAX_OTHERS_PERCENT = 10;
 export function report(run: Run): string {
   return [
     `${run.date}, commit ${run.commit}`,
-    comparison(run),
+    comparison([run]),
     ...measuredWorkloads(run).map(
       (each) =>
         `### ${each.name}: ${each.about}\n\n${each === MAINTENANCE ? maintenanceDetails(run) : details(run, each)}`,
@@ -35,22 +41,52 @@ export function report(run: Run): string {
   ].join('\n\n');
 }
 
-/** Formats the conditions of the run, and the figures by which the contenders are compared. */
-export function comparison(run: Run): string {
+/** Formats the conditions of the runs, and their figures side by side. */
+export function comparison(runs: readonly Run[]): string {
+  const section = (title: string, labels: readonly string[], columnsOf: (run: Run) => Columns) => {
+    const [head = [], ...rows] = sideBySide(runs, labels, columnsOf);
+    return rows.length === 0 ? [] : [`### ${title}\n\n${table([head, ...rows])}`];
+  };
+  const metrics = ['workload', 'metric'];
+  const contenders = runs.flatMap((run) =>
+    Object.entries(run.contenders).map(([name, about]) => `* **${name}**: ${about}`),
+  );
   return [
-    aboutRun(run),
-    ...ofEarlierRuns(run),
-    ...warnings(run),
-    ...overview(run, 'Throughput (higher is better)', (name) => !(name in COSTS)),
-    ...overview(run, 'Times and resource usage (lower is better)', (name) => name in COSTS),
-    ...latencyAndWarmUp(run),
-    ...failureCounts(run),
-    ...securityCost(run),
+    [...new Set(contenders)].join('\n'),
+    ...runs.flatMap((run) => [aboutRun(run), ...ofEarlierRuns(run), ...warnings(run)]),
+    ...section('Throughput (higher is better)', metrics, (run) => overview(run, (name) => !(name in COSTS))),
+    ...section('Times and resource usage (lower is better)', metrics, (run) =>
+      overview(run, (name) => name in COSTS),
+    ),
+    ...section('Latency (p99, ms)', ['workload'], (run) => ofSteadyWorkloads(run, 'p99Ms')),
+    ...section(`Warm-up (ops/s in the first ${EARLY_MS / 1_000} s)`, ['workload'], (run) =>
+      ofSteadyWorkloads(run, 'earlyPerSecond'),
+    ),
+    ...section('Failures in each repeat', metrics, (run) => failureCounts(run, runs)),
+    ...section('The cost of mTLS and RBAC', ['workload', 'system'], securityCost),
   ].join('\n\n');
 }
 
-export function measuredWorkloads(run: Run): Workload[] {
-  return WORKLOADS.filter(({ name }) => run.samples.some((sample) => sample.workload === name));
+/** Returns the header and the rows of a table. */
+function sideBySide(runs: readonly Run[], labels: readonly string[], columnsOf: (run: Run) => Columns) {
+  const parts = runs.map((run) => ({ ...columnsOf(run), prefix: run.cloud === undefined ? '' : 'cloud: ' }));
+  const allLabels = new Map(parts.flatMap(({ rows }) => rows.map((row) => [row.labels.join(), row.labels])));
+  return [
+    [...labels, ...parts.flatMap(({ head, prefix }) => head.map((name) => `${prefix}${name}`))],
+    ...allLabels
+      .entries()
+      .map(([key, ofRow]) => [
+        ...ofRow,
+        ...parts.flatMap(
+          ({ head, rows }) => rows.find((row) => row.labels.join() === key)?.cells ?? head.map(() => '-'),
+        ),
+      ]),
+  ];
+}
+
+export function measuredWorkloads(...runs: readonly Run[]): Workload[] {
+  const samples = runs.flatMap((run) => run.samples);
+  return WORKLOADS.filter(({ name }) => samples.some((sample) => sample.workload === name));
 }
 
 /** In the order of the run. */
@@ -76,7 +112,7 @@ function divide(samples: readonly RepeatFigures[], divisors: readonly RepeatFigu
 }
 
 /** Compares each secured workload with the plain one of the same round. */
-function securityCost(run: Run) {
+function securityCost(run: Run): Columns {
   const measured = measuredWorkloads(run);
   const rows = measured.flatMap((secured) => {
     const { plain } = secured;
@@ -84,16 +120,10 @@ function securityCost(run: Run) {
     return contendersOf(run).map((contender) => {
       const ratios = (name: FigureName) =>
         spread(divide(samplesOf(run, secured, contender), samplesOf(run, plain, contender), name));
-      return [plain.about, contender, ratios('opsPerSecond'), ratios('serverCpuUs')];
+      return { labels: [plain.about, contender], cells: [ratios('opsPerSecond'), ratios('serverCpuUs')] };
     });
   });
-  const head = ['workload', 'system', 'secured / plain: ops/s', 'secured / plain: server CPU/op'];
-  return section('The cost of mTLS and RBAC', head, rows);
-}
-
-/** Returns a table under its heading, or nothing if it has no rows. */
-function section(title: string, head: readonly string[], rows: readonly (readonly string[])[]): string[] {
-  return rows.length === 0 ? [] : [`### ${title}\n\n${table([head, ...rows])}`];
+  return { head: ['secured / plain: ops/s', 'secured / plain: server CPU/op'], rows };
 }
 
 function samplesOf({ samples }: Run, { name, forEtcd = name }: Workload, contender: string): RepeatFigures[] {
@@ -109,12 +139,10 @@ function spread(values: readonly number[]) {
   return values.length === 1 ? figure(median(values)) : spreadOf(values);
 }
 
-function aboutRun({ machine, node, contenders, repeats, rounds, warmUpSeconds, scale }: Run) {
+function aboutRun({ machine, cloud, node, repeats, rounds, warmUpSeconds, scale }: Run) {
   const scaled = scale === 1 ? '' : ` Workloads that count keys ran at ${scale} of their size.`;
-  const names = Object.entries(contenders).map(([name, about]) => `* **${name}**: ${about}`);
-  return `${names.join('\n')}
-
-The host had ${machine} and Node.js ${node}. Steady-state throughput was measured in ${rounds} rounds after a ${warmUpSeconds} s warm-up, and the other workloads in ${repeats} alternating repeats. "New cluster" rows have no warm-up. Figures are medians, and ranges are shown as [min..max].${scaled}`;
+  const setup = cloud === undefined ? '**Local disk.**' : `**Cloud:** ${cloud}.`;
+  return `${setup} The host had ${machine} and Node.js ${node}. Steady-state throughput was measured in ${rounds} rounds after a ${warmUpSeconds} s warm-up, and the other workloads in ${repeats} alternating repeats.${scaled}`;
 }
 
 function ofEarlierRuns({ samples }: Run): string[] {
@@ -158,46 +186,42 @@ function warnings(run: Run): string[] {
   ];
 }
 
-function overview(run: Run, title: string, isIncluded: (name: FigureName) => boolean) {
+function overview(run: Run, isIncluded: (name: FigureName) => boolean): Columns {
   const contenders = contendersOf(run);
   const rivals = contenders.includes(PEER) ? contenders.filter((each) => each !== PEER) : [];
   const rows = measuredWorkloads(run).flatMap((workload) =>
-    workload.compared
-      .filter(isIncluded)
-      .map((name) => [
-        workload.about,
-        FIGURES[name],
+    workload.compared.filter(isIncluded).map((name) => ({
+      labels: [workload.about, FIGURES[name]],
+      cells: [
         ...medians(run, workload, name),
         ...rivals.map((contender) => spread(ratiosOf(run, workload, contender, name))),
-      ]),
+      ],
+    })),
   );
-  const head = ['workload', 'metric', ...contenders, ...rivals.map((contender) => `${contender} / ${PEER}`)];
-  return section(title, head, rows);
+  return { head: [...contenders, ...rivals.map((contender) => `${contender} / ${PEER}`)], rows };
 }
 
-function latencyAndWarmUp(run: Run) {
-  const columns = [
-    ['p99Ms', FIGURES.p99Ms],
-    ['earlyPerSecond', `ops/s in the first ${EARLY_MS / 1_000} s`],
-  ] as const;
+function ofSteadyWorkloads(run: Run, name: FigureName): Columns {
   const rows = measuredWorkloads(run)
     .filter(({ isSteady }) => isSteady === true)
-    .map((workload) => [workload.about, ...columns.flatMap(([name]) => medians(run, workload, name))]);
-  const head = columns.flatMap(([, label]) => contendersOf(run).map((contender) => `${contender}: ${label}`));
-  return section('Latency and warm-up', ['workload', ...head], rows);
+    .map((workload) => ({ labels: [workload.about], cells: medians(run, workload, name) }));
+  return { head: contendersOf(run), rows };
 }
 
 /** Lists each count of failures that is not always zero. A median would hide the failures of one repeat. */
-function failureCounts(run: Run) {
+function failureCounts(run: Run, all: readonly Run[]): Columns {
   const contenders = contendersOf(run);
   const rows = measuredWorkloads(run).flatMap((workload) =>
     FAILURE_COUNTS.flatMap((name) => {
-      const counts = contenders.map((contender) => valuesOf(run, workload, contender, name));
-      if (counts.flat().every((count) => count === 0)) return [];
-      return [[workload.about, FIGURES[name], ...counts.map((each) => each.join(', ') || '-')]];
+      const countsOf = (each: Run) =>
+        contenders.map((contender) => valuesOf(each, workload, contender, name));
+      const ofAllRuns = all.flatMap(countsOf).flat();
+      if (ofAllRuns.every((count) => count === 0)) return [];
+      const cells = countsOf(run).map((counts) => counts.join(', ') || '-');
+      return { labels: [workload.about, FIGURES[name]], cells };
     }),
   );
-  return section('Failures in each repeat', ['workload', 'metric', ...contenders], rows);
+  return { head: contenders, rows };
 }
 
 /** One cell for each contender. */

@@ -1,4 +1,7 @@
-/** The results of one run of the benchmarks, as results.json stores them. */
+/** The results of one run of the benchmarks, as its JSON file stores them. */
+import { writeFileSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
+
 import type { Figures } from './figure-names.ts';
 
 interface About {
@@ -14,6 +17,8 @@ export type Sample = About & ({ readonly figures: Figures } | { readonly error: 
 export interface Run {
   readonly date: string;
   readonly machine: string;
+  /** Describes the volumes and the network, if they are like a cloud's. Otherwise, the nodes share one disk. */
+  readonly cloud?: string;
   /** The version of Node.js. */
   readonly node: string;
   /** The commit of this tree. */
@@ -30,4 +35,17 @@ export interface Run {
   readonly rounds: number;
   readonly scale: number;
   readonly samples: Sample[];
+}
+
+export async function readRun(file: string): Promise<Run> {
+  const saved: Run = JSON.parse(await readFile(file, 'utf8'));
+  if (!Number.isInteger(saved.rounds)) {
+    throw new Error(`${file} was measured with an earlier method; measure again`);
+  }
+  return saved;
+}
+
+/** Synchronous, so that the writes of contenders that run together do not overlap. */
+export function writeRun(file: string, run: Run): void {
+  writeFileSync(file, `${JSON.stringify(run, null, 1)}\n`);
 }

@@ -1,6 +1,4 @@
 /** `npm run bench` measures several systems in one run; see README.md. */
-import { writeFileSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
 import { cpus, release, totalmem } from 'node:os';
 import { parseArgs } from 'node:util';
 
@@ -13,9 +11,9 @@ import {
   prepareContenders,
 } from './contenders/list.ts';
 import { measure } from './measure.ts';
-import { publish, RESULTS_FILE } from './publish.ts';
+import { publish, publishedFileOf } from './publish.ts';
 import { report, utilization } from './report.ts';
-import type { Run } from './results.ts';
+import { type Run, readRun, writeRun } from './results.ts';
 import type { Workload } from './scenarios/contract.ts';
 import { ROUNDS_PER_REPEAT, takeTurns } from './take-turns.ts';
 import { DEFAULT_WORKLOADS, WORKLOADS } from './workloads.ts';
@@ -31,7 +29,8 @@ ${CONTENDER_HELP}
   --seconds S          measurement duration: 3; a turn of a throughput workload lasts at most 1
   --warm-up S          before each workload: 20
   --scale X            size of the workloads that count keys: 1
-  --json FILE          saves the results after each workload; with --publish: docs/reference/benchmarks/results.json
+  --cloud TEXT         describes the volumes and the link of the options above, and marks the figures as a cloud's
+  --json FILE          saves the results after each workload; with --publish: in docs/reference/benchmarks
   --from FILE          uses saved results instead of measuring
   --rest FILE          uses saved results for the workloads that are not measured
   --publish            writes docs/reference/benchmarks.md with its chart, unless the host was busy
@@ -48,6 +47,7 @@ const { values: flags } = parseArgs({
     seconds: { type: 'string', default: '3' },
     'warm-up': { type: 'string', default: '20' },
     scale: { type: 'string', default: '1' },
+    cloud: { type: 'string' },
     json: { type: 'string' },
     from: { type: 'string' },
     rest: { type: 'string' },
@@ -64,7 +64,8 @@ if (flags.publish && flags.baseline !== undefined) {
   throw new Error('the published page has no column for --baseline');
 }
 
-const jsonFile = flags.json ?? (flags.publish ? RESULTS_FILE : undefined);
+const jsonFile =
+  flags.json ?? (flags.publish && flags.from === undefined ? publishedFileOf(flags) : undefined);
 // Read first, because the run may overwrite this file.
 const kept = flags.rest === undefined ? undefined : await readRun(flags.rest);
 const run = flags.from === undefined ? await measureAll() : await readRun(flags.from);
@@ -78,7 +79,7 @@ if (flags.publish && run.samples.every((sample) => 'error' in sample)) {
 if (flags.publish) {
   const busy = utilization(run);
   if (busy > MAX_BUSY_SHARE && !flags['even-busy']) {
-    const advice = `Run it again when nothing else runs, or add --from ${jsonFile} --even-busy.`;
+    const advice = `Run it again when nothing else runs, or add --from ${jsonFile ?? flags.from} --even-busy.`;
     process.stderr.write(
       `not published: others ran in ${Math.round(100 * busy)} % of the windows. ${advice}\n`,
     );
@@ -88,17 +89,9 @@ if (flags.publish) {
 }
 if (run.samples.some((sample) => 'error' in sample)) process.exitCode = 1;
 
-async function readRun(file: string): Promise<Run> {
-  const saved: Run = JSON.parse(await readFile(file, 'utf8'));
-  if (!Number.isInteger(saved.rounds)) {
-    throw new Error(`${file} was measured with an earlier method; measure again`);
-  }
-  return saved;
-}
-
 /** All figures of a table must be of one machine, with the same settings. */
 function assertSameSettings(to: Run, rest: Run) {
-  for (const key of ['machine', 'node', 'seconds', 'warmUpSeconds', 'repeats', 'scale'] as const) {
+  for (const key of ['machine', 'cloud', 'node', 'seconds', 'warmUpSeconds', 'repeats', 'scale'] as const) {
     if (to[key] !== rest[key]) {
       throw new Error(`${flags.rest}: ${key} is ${rest[key]} there, ${to[key]} here`);
     }
@@ -113,9 +106,8 @@ function addRest(to: Run, rest: Run) {
   to.samples.push(...others.map((sample) => ({ earlier: rest.date, ...sample })));
 }
 
-/** Synchronous, so that the writes of contenders that run together do not overlap. */
 function keep(result: Run) {
-  if (jsonFile !== undefined) writeFileSync(jsonFile, `${JSON.stringify(result, null, 1)}\n`);
+  if (jsonFile !== undefined) writeRun(jsonFile, result);
 }
 
 async function measureAll() {
@@ -126,6 +118,7 @@ async function measureAll() {
   const result: Run = {
     date: new Date().toISOString().slice(0, 10),
     machine: `${cpus().length} cores (${cpus()[0]?.model ?? 'unknown'}), ${Math.round(totalmem() / 2 ** 30)} GiB, Linux ${release()}`,
+    ...(flags.cloud !== undefined && { cloud: flags.cloud }),
     node: process.version,
     commit: await commitOf(THIS_CHECKOUT),
     contenders: Object.fromEntries(contenders.map(({ name, contender }) => [name, contender.about])),
