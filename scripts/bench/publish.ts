@@ -2,7 +2,6 @@
  * Writes docs/reference/benchmarks.md and its chart from two runs, on a local disk and in a cloud. Their raw
  * figures are in the directory beside the page.
  */
-import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 
@@ -25,7 +24,7 @@ export function publishedFileOf({ cloud }: { readonly cloud?: string }): string 
 /** Replaces the published run of the same kind, and keeps the other. */
 export async function publish(run: Run): Promise<void> {
   writeRun(publishedFileOf(run), run);
-  const runs = await Promise.all([LOCAL_FILE, CLOUD_FILE].filter(existsSync).map(readRun));
+  const runs = await Promise.all([LOCAL_FILE, CLOUD_FILE].map(readRun));
   const rows = measuredWorkloads(...runs)
     .flatMap((workload) => workload.compared.map((name) => rowOf(runs, workload, name)))
     .filter(({ bars }) => bars.every(({ ratios }) => ratios.length > 0));

@@ -63,6 +63,9 @@ if (flags.help) {
 if (flags.publish && flags.baseline !== undefined) {
   throw new Error('the published page has no column for --baseline');
 }
+if (flags.publish && (flags.cloud === undefined) !== (flags.volumes === undefined)) {
+  throw new Error('with --publish, --cloud and --volumes need each other');
+}
 
 const jsonFile =
   flags.json ?? (flags.publish && flags.from === undefined ? publishedFileOf(flags) : undefined);
