@@ -187,12 +187,13 @@ test('the steps of the guide import the keys without a lease from a scan of form
 });
 
 test.each([
-  ['.identity', undefined],
-  ['.access', undefined],
-  ['.manifest', undefined],
-  ['.watermark', 4_096],
-])('a directory whose file *%s has a newer format is rejected', LONG, async (end, recordBytes) => {
-  const data = await unpacked(SUPPORTED, 'data');
+  ['.identity', SUPPORTED, undefined],
+  ['.access', SUPPORTED, undefined],
+  // The directories of later recordings have no snapshot.
+  ['.manifest', '0.3', undefined],
+  ['.watermark', SUPPORTED, 4_096],
+])('a directory whose file *%s has a newer format is rejected', LONG, async (end, version, recordBytes) => {
+  const data = await unpacked(version, 'data');
   await edit(await fileEndingIn(data, end), (bytes) =>
     writeChecksumHeader(bytes.subarray(0, recordBytes), NEWER_FORMAT),
   );
