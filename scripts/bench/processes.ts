@@ -23,8 +23,6 @@ export interface CpuShare {
 /** The unit of processor time in /proc. */
 const TICK_MS = 10;
 const MIB = 1_048_576;
-const GIB = 2 ** 30;
-const DAY_MS = 86_400_000;
 
 /** Synchronous, so that all values are of the same moment. */
 export function readCpu(serverPids: readonly number[], clientPid: number): CpuReading {
@@ -77,24 +75,6 @@ export function exactCpuMs(pids: readonly number[]): number {
     readdirSync(`/proc/${pid}/task`).map((thread) => `/proc/${pid}/task/${thread}/schedstat`),
   );
   return files.reduce((sum, file) => sum + Number(readFileSync(file, 'utf8').split(' ')[0]) / 1e6, 0);
-}
-
-/** The bytes that these processes have sent to the disk, in whole pages. */
-function writtenBytes(pids: readonly number[]) {
-  const each = pids.map((pid) =>
-    Number(/^write_bytes: (\d+)/mu.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))?.[1]),
-  );
-  return each.reduce((sum, bytes) => sum + bytes, 0);
-}
-
-/** Returns a function. It returns the mean rate at which each process has written since now. */
-export function watchGibPerDay(pids: readonly number[]): () => number {
-  const before = writtenBytes(pids);
-  const begunAt = performance.now();
-  return () => {
-    const bytesPerMs = (writtenBytes(pids) - before) / (performance.now() - begunAt);
-    return (bytesPerMs * DAY_MS) / pids.length / GIB;
-  };
 }
 
 /** The peak memory of each process. */

@@ -158,9 +158,7 @@ async function addSamples(
       keep(result);
     }
   };
-  const once = workloads.filter((each) => each.isRunOnce === true);
-  const repeated = workloads.filter((each) => each.isRunOnce !== true && !each.isSteady);
-  await Promise.all(contenders.map((each) => add(each, 1, once)));
+  const repeated = workloads.filter((each) => !each.isSteady);
   const steady = workloads.filter((each) => each.isSteady);
   const entrants = contenders.map((each) => ({ ...each, ...settings }));
   for await (const sample of takeTurns(entrants, steady, result.rounds)) {

@@ -138,10 +138,7 @@ export const WORKLOADS: readonly Workload[] = [
     phase: 'new',
     run: idleAfterStart,
   },
-  {
-    ...onEmptyCluster('L1', 'keep-alive of one 20 s lease', 'gibPerDay', idleWithLease),
-    isRunOnce: true,
-  },
+  onEmptyCluster('L1', 'keep-alive of one 20 s lease', 'gibPerDay', idleWithLease),
   {
     name: 'C1',
     about: 'CLI: quorate get',
@@ -234,7 +231,7 @@ function ofFleet(clients: number): Workload {
     compared: [
       'nodesCpuPercent',
       'clientsCpuPercent',
-      'followerGibPerDay',
+      'gibPerDay',
       'changeMs',
       'changeAfterKillMs',
       'changeAfterFreezeMs',

@@ -44,10 +44,6 @@ export interface Workload {
   readonly onlyQuorate?: true;
   /** The workload that measures the same for etcd, and is not run a second time. */
   readonly forEtcd?: string;
-  /**
-   * Set if the figure does not depend on speed, so all contenders run the workload together, and only once.
-   */
-  readonly isRunOnce?: true;
 }
 
 /**

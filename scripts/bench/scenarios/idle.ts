@@ -1,8 +1,9 @@
 /** What a cluster costs while it gets no requests. */
 import { setTimeout as sleep } from 'node:timers/promises';
 
+import { watchDiskWrites } from '../disk-writes.ts';
 import type { Figures } from '../figure-names.ts';
-import { anonymousRssMib, exactCpuMs, peakRssMib, resetPeakRss, watchGibPerDay } from '../processes.ts';
+import { anonymousRssMib, exactCpuMs, peakRssMib, resetPeakRss } from '../processes.ts';
 import type { Trial } from './contract.ts';
 
 interface Usage {
@@ -72,12 +73,11 @@ export async function idleAfterStart({ instance }: Trial): Promise<Figures> {
 /** Counts the bytes written during one lease's time, and scales them to a day. */
 export async function idleWithLease({ instance }: Trial): Promise<Figures> {
   if (instance.keepLease === undefined) throw new Error('this contender has no leases');
-  const pids = instance.servers.map((server) => server.pid);
   const release = await instance.keepLease(LEASE_TTL_MS);
   await sleep(SETTLE_MS);
-  const gibPerDayNow = watchGibPerDay(pids);
+  const diskWrites = await watchDiskWrites(instance.servers);
   await sleep(LEASE_TTL_MS);
-  const gibPerDay = gibPerDayNow();
+  const figures = await diskWrites();
   if (!(await release())) throw new Error('the lease has expired');
-  return { gibPerDay };
+  return figures;
 }

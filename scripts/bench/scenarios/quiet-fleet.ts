@@ -6,10 +6,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { figure } from '../../../test/support/trials/figures.ts';
 import type { Instance, Server } from '../contenders/contract.ts';
+import { watchDiskWrites } from '../disk-writes.ts';
 import type { Figures } from '../figure-names.ts';
 import { type ChangeResult, EXPIRY_MS, Fleet } from '../fleet/fleet.ts';
 import { epochMs } from '../generator.ts';
-import { cpuBetween, readCpu, watchGibPerDay } from '../processes.ts';
+import { cpuBetween, readCpu } from '../processes.ts';
 import type { Trial, Workload } from './contract.ts';
 
 export interface Phase {
@@ -58,11 +59,14 @@ export async function measureFleet(
     );
   };
 
+  // Disk writes come in bursts and need no warm-up, so they get the longer window.
+  const diskWrites = await watchDiskWrites(instance.servers);
   await sleep(warmupMs);
   const first = await instance.leader();
   const costs = await around({ name: 'steady', leader: first }, () =>
-    steadyCosts(fleet, instance, first, measureMs),
+    steadyCosts(fleet, instance, measureMs),
   );
+  const written = await diskWrites();
   const change = await changeAfter('change', await instance.leader());
   log(change);
 
@@ -81,6 +85,7 @@ export async function measureFleet(
   log(kill);
   return {
     ...costs,
+    ...written,
     changeMs: change.reachedMs,
     changeAfterKillMs: kill.reachedMs,
     changeAfterFreezeMs: freeze.reachedMs,
@@ -92,9 +97,8 @@ export async function measureFleet(
   };
 }
 
-async function steadyCosts(fleet: Fleet, { servers }: Instance, leader: Server, measureMs: number) {
+async function steadyCosts(fleet: Fleet, { servers }: Instance, measureMs: number) {
   const pids = [...servers, ...fleet.processes].map(({ pid }) => pid);
-  const gibPerDay = watchGibPerDay(servers.filter(({ id }) => id !== leader.id).map(({ pid }) => pid));
   const before = readCpu(pids, fleet.observer.pid);
   const begunAt = performance.now();
   await sleep(measureMs);
@@ -104,7 +108,6 @@ async function steadyCosts(fleet: Fleet, { servers }: Instance, leader: Server, 
   return {
     nodesCpuPercent: percentOf(eachMs.slice(0, servers.length)),
     clientsCpuPercent: percentOf(eachMs.slice(servers.length)),
-    followerGibPerDay: gibPerDay(),
     othersPercent,
   };
 }
