@@ -33,6 +33,7 @@ const MAX_OTHERS_PERCENT = 10;
 export function report(run: Run): string {
   return [
     `${run.date}, commit ${run.commit}`,
+    ...ofEarlierRuns(run),
     comparison([run]),
     ...measuredWorkloads(run).map(
       (each) =>
@@ -53,7 +54,7 @@ export function comparison(runs: readonly Run[]): string {
   );
   return [
     [...new Set(contenders)].join('\n'),
-    ...runs.flatMap((run) => [aboutRun(run), ...ofEarlierRuns(run), ...warnings(run)]),
+    ...runs.flatMap((run) => [aboutRun(run), ...warnings(run)]),
     ...section('Throughput (higher is better)', metrics, (run) => overview(run, (name) => !(name in COSTS))),
     ...section('Times and resource usage (lower is better)', metrics, (run) =>
       overview(run, (name) => name in COSTS),
@@ -99,12 +100,13 @@ function valuesOf(run: Run, workload: Workload, contender: string, name: FigureN
   return samplesOf(run, workload, contender).flatMap(({ value }) => value[name] ?? []);
 }
 
-/** Relative to the peer's figure of the same repeat. There is no ratio to a figure of zero. */
+/** Relative to the peer's figure of the same repeat. There are none if it is zero in any repeat. */
 export function ratiosOf(run: Run, workload: Workload, contender: string, name: FigureName): number[] {
   return divide(samplesOf(run, workload, contender), samplesOf(run, workload, PEER), name);
 }
 
 function divide(samples: readonly RepeatFigures[], divisors: readonly RepeatFigures[], name: FigureName) {
+  if (divisors.some(({ value }) => value[name] === 0)) return [];
   const byRepeat = new Map(divisors.map(({ repeat, value }) => [repeat, value[name]]));
   return samples
     .map(({ repeat, value }) => (value[name] ?? Number.NaN) / (byRepeat.get(repeat) ?? Number.NaN))
