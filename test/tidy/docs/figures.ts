@@ -24,6 +24,7 @@ function quotes(): readonly Quote[] {
     quote`one writer reaches ${ratio('sequential puts')}×`,
     quote`under load takes ${ratio('maintenance under load', 'node replacement, duration')}×`,
     quote`needs ${ratio('idle cluster, 100,000 keys', 'RSS')}× the memory`,
+    quote`64 writers get ${cloudRatio('64 concurrent puts')}× etcd's throughput, and one gets ${cloudRatio('sequential puts')}×`,
     quote`[${millions} million keys or ${gib} GiB of values]`,
   ];
 }
@@ -58,14 +59,18 @@ function find(page: string, pattern: RegExp): readonly string[] {
 }
 
 /** Returns the rounded ratio to etcd in a row of the results of docs/reference/benchmarks.md. */
-function ratio(workload: string, metric = ''): string {
+function ratio(workload: string, metric = '', column = 'quorate / etcd'): string {
   const [, results = ''] = readText('docs/reference/benchmarks.md').split('## Results');
   const rows = results
     .split('\n')
     .filter((line) => line.startsWith('|'))
     .map((line) => line.split('|').map((cell) => cell.trim()));
   const row = rows.find(([, name, figure = '']) => name === workload && figure.startsWith(metric));
-  const [, median] = /^([\d.]+)/u.exec(row?.[rows[0]?.indexOf('quorate / etcd') ?? -1] ?? '') ?? [];
+  const [, median] = /^([\d.]+)/u.exec(row?.[rows[0]?.indexOf(column) ?? -1] ?? '') ?? [];
   if (median === undefined) throw new Error(`docs/reference/benchmarks.md lacks a ratio for "${workload}"`);
   return Number(median).toFixed(1);
+}
+
+function cloudRatio(workload: string): string {
+  return ratio(workload, '', 'cloud: quorate / etcd');
 }
