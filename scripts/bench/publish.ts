@@ -67,7 +67,8 @@ With the local disk, all nodes share that disk and communicate over loopback. In
 packets between nodes are delayed. Clients connect without a delay in both. The two setups are measured one after the other, so compare their ratios, and not their absolute figures.
 
 The cloud is emulated on the same machine, which limits its figures in two ways. A volume serves one request at a time, unlike a real one. The emulation also takes
-CPU time from the system that it serves, in proportion to that system's I/O. That favors Quorate in most rows with concurrent puts, and the results report it as the CPU time of other processes.
+CPU time from the system that it serves, in proportion to that system's I/O. That favors Quorate in most rows with concurrent puts. It is also why the cloud's run
+counts as busy: [the raw results](#raw-results) give this time for each workload, as "background CPU".
 
 For throughput, warm clusters take turns with one second of load each, so that a change in the host's speed affects all of them. A cluster is paused
 outside its turn, so its background work cannot slow down another.
@@ -84,7 +85,8 @@ Quorate's timeouts. Gets are linearizable, and values are 256 bytes long unless 
   separate port, as it recommends for production. The secured clusters take turns with the plain ones.
 - **Large puts, jobs and the lock** each start on a new cluster.
 - **Quiet clients** each have their own connections, keep one key registered with a 10 s TTL, and watch one shared key. etcd's client also sends
-  keepalive pings (10 s interval, 3 s timeout), which are off by default. They determine how soon it leaves a frozen node. Disk writes are counted at the block devices.
+  keepalive pings (10 s interval, 3 s timeout), which are off by default. They determine how soon it leaves a frozen node. Disk writes are counted at the block devices, so they depend
+  on the file system.
 - **The million-key and 1 GiB workloads** use a single node with no other clients. etcd's Go client loads scattered keys with random values, using 8
   concurrent transactions of up to 100 puts or 512 KiB each.
 
