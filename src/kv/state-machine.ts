@@ -195,7 +195,7 @@ export class StateMachine {
     this.#state.unfinished.finish();
     this.#state.beginEntry(index, clusterTimeMs, term);
     this.#state.rules = RULES[rules];
-    if (realTime !== undefined) this.#state.tables.clocks.advance(this.clusterTimeMs, realTime);
+    if (realTime !== undefined) this.#state.tables.clocks.advance(this.clusterTimeMs, realTime, RULES[rules]);
     this.#state.unfinished.begin(executeEntryRequests(this.#state, requests, responses, isAwaited));
     return responses;
   }
@@ -363,7 +363,12 @@ export class StateMachine {
 
   /** The cluster time from which the leader proposes a `keyExpire`; Infinity if no key has a deadline. */
   get earliestKeyDeadlineMs(): number {
-    return this.#state.tables.records.expiring.earliestMs;
+    return this.earliestKeyDeadlineAfter(0);
+  }
+
+  /** Returns what `earliestKeyDeadlineMs` will be once an entry has reported an outage of this length. */
+  earliestKeyDeadlineAfter(outageMs: number): number {
+    return this.#state.tables.records.expiring.earliestAfter(outageMs);
   }
 
   /**

@@ -25,13 +25,16 @@ export function negotiateVersion(own: VersionRange, other: VersionRange): number
  * formats (docs/internals/storage.md#feature-levels). It is named after the release that introduced it: 3 is
  * 0.3, and 1000 is 1.0.
  */
-export const FEATURE_LEVELS: VersionRange = { min: 3, max: 4 };
+export const FEATURE_LEVELS: VersionRange = { min: 3, max: 5 };
 
 /** The feature level of a cluster whose log has not raised it. */
 export const INITIAL_FEATURE_LEVEL = 3;
 
 /** From this level on, entries name their rules and carry real time, and nodes exchange their time of day. */
 export const LEVEL_0_4 = 4;
+
+/** From this level on, the correction of clocks that were behind the log does not count as an outage. */
+export const LEVEL_0_5 = 5;
 
 /** Returns the Quorate release that introduced a feature level; for example, `0.3` for level 3. */
 export function releaseForFeatureLevel(level: number): string {

@@ -114,8 +114,7 @@ export interface LeaseOptions {
 export interface TtlOptions {
   /**
    * Deletes the key after this many milliseconds, and never earlier; from 1 to 2^40, rounded up. The cluster
-   * measures the time, and does not count periods without a leader. Cannot be combined with a lease or with
-   * `keepTtl`.
+   * measures the time, and counts its own outages too. Cannot be combined with a lease or with `keepTtl`.
    *
    * @defaultValue the key does not expire
    */

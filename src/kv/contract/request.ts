@@ -45,10 +45,16 @@ export interface CommittedBatch {
 
 /** What the leader knew of real time when it stamped an entry (tables/deadline-clocks.ts). */
 export interface RealTime {
-  /** A lower bound on how long cluster time has paused since the previous command; null if another leader's. */
+  /** A lower bound on how long cluster time has paused since the previous command; null if not measured. */
   readonly pausedMs: number | null;
   /** Null unless a majority of the voters has told the leader a plausible time. */
   readonly timeOfDay: TimeOfDayBounds | null;
+}
+
+/** What an entry has beside its cluster time and its requests, from feature level 0.4 on. */
+export interface TimedRules {
+  readonly rules: '0.4' | '0.5';
+  readonly realTime: RealTime;
 }
 
 /** In milliseconds since 1970. They hold if a majority of the voters' clocks is correct. */

@@ -5,7 +5,7 @@ import type { JobState } from '../../ops/queue-records.ts';
  * Each entry names the rules under which it was appended, so that it always replays to the same state. A name
  * is a feature level, or one of the directory formats before the first level.
  */
-export type RulesName = 'format 8' | 'format 9' | '0.3' | '0.4';
+export type RulesName = 'format 8' | 'format 9' | '0.3' | '0.4' | '0.5';
 
 export interface Rules {
   /** Whether a transaction's read limits also apply within a compared range, and include `maxTxnReadKeys`. */
@@ -29,6 +29,8 @@ export interface Rules {
   readonly recordsJobStarts: boolean;
   /** Whether a write is executed behind a predecessor that has failed with LEASE_EXISTS. */
   readonly followsCollidingGrant: boolean;
+  /** Whether the state remembers how far the clocks are behind the latest time of day that it has seen. */
+  readonly tracksClockLag: boolean;
 }
 
 /** The worker that sends a take. */

@@ -87,6 +87,8 @@ export interface TableRows {
     readonly timeOfDayMs: number;
     /** The upper bound, from which the next outage is measured. */
     readonly latestTimeOfDayMs: number;
+    /** How far `timeOfDayMs` is behind the latest time that the log has seen. 0 below feature level 0.5. */
+    readonly clockLagMs: number;
   };
   readonly sessions: SessionRow | StoredResponseRow;
   readonly fences: { readonly type: 'fence' } & FencedPrefixWithCreator;

@@ -190,12 +190,11 @@ export function hashLeaseLimit(maxLeases: number): Hash128 {
   return hashNumbersAndBytes(SEEDS.leaseLimit, [maxLeases], new Uint8Array(0));
 }
 
-export function hashClocks({ atMs, outageMs, timeOfDayMs, latestTimeOfDayMs }: TableRows['clocks']): Hash128 {
-  return hashNumbersAndBytes(
-    SEEDS.clocks,
-    [atMs, outageMs, timeOfDayMs, latestTimeOfDayMs],
-    new Uint8Array(0),
-  );
+/** Omits a lag of 0, so that the row has the hash that feature level 0.4 gives it. */
+export function hashClocks(row: TableRows['clocks']): Hash128 {
+  const numbers = [row.atMs, row.outageMs, row.timeOfDayMs, row.latestTimeOfDayMs];
+  if (row.clockLagMs > 0) numbers.push(row.clockLagMs);
+  return hashNumbersAndBytes(SEEDS.clocks, numbers, new Uint8Array(0));
 }
 
 function hashNumbersAndBytes(seed: number, numbers: readonly number[], bytes: Bytes): Hash128 {

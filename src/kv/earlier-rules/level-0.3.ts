@@ -18,6 +18,7 @@ export const LEVEL_0_3_RULES: Rules = {
   pausesQueues: false,
   recordsJobStarts: false,
   followsCollidingGrant: true,
+  tracksClockLag: false,
 };
 
 function* chooseLeastBusy(

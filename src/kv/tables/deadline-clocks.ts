@@ -8,14 +8,26 @@
  *   timeOfDay   as the voters' clocks     jobs with a `runAt`, so that equal times give equal deadlines
  *
  * The TTL clock must never gain more than real time between two entries. An entry adds the pause that its
- * leader has measured since the previous one. The first entry of a term adds the time between the upper bound
- * for the time of day in the previous entry and the lower bound in its own. Both happen before the entry's
- * requests, so a period counts once, and never for a key that was written after it.
+ * leader has measured since the previous one. If the leader has started since, the entry adds the *gap* between
+ * the upper bound for the time of day in the previous entry and the lower bound in its own. Both happen before
+ * the entry's requests, so a period counts once, and never for a key that was written after it.
+ *
+ * From feature level 0.5 on, the state also has a mark: the latest time of day that the log has seen, advanced
+ * with the TTL clock. It is stored as the *lag* of the clocks behind it. While they lag, a gap can be their
+ * correction:
+ *
+ *   lag         gap            adds      because
+ *   below 2 s   any            the gap
+ *   1 day       1 day + 5 s    nothing   even the part beyond the mark can be an outage that the wrong clocks hid,
+ *                                        and that precedes the keys which were written since
+ *   1 day       12 hours       nothing   the correction can be incomplete
+ *   10 years    12 hours       the gap   that is no correction, and the mark can be from clocks that were ahead
  */
 import { MAX_TTL_MS } from '../../ops/expiry.ts';
 import { parseQueueKey } from '../../ops/queue-records.ts';
 import type { Bytes, KvRecord } from '../../ops/records.ts';
-import type { RealTime } from '../contract/request.ts';
+import type { RealTime, TimeOfDayBounds } from '../contract/request.ts';
+import type { Rules } from '../contract/rules.ts';
 import type { TableRows } from '../contract/state-row.ts';
 import { SetDigest } from '../digest/set-digest.ts';
 import { hashClocks } from '../digest/state-hash.ts';
@@ -25,6 +37,11 @@ export type DeadlineClock = 'cluster' | 'ttl' | 'timeOfDay';
 
 /** A shorter gap between two leaders is an ordinary failover, which does not depend on the time of day. */
 export const MIN_OUTAGE_MS = 2_000;
+/**
+ * Makes outages count again if the mark is wrong, and not the clocks. A gap counts if the lag is this many times
+ * as long, and a lag is forgotten after this many times its length.
+ */
+const LAG_RATIO = 100;
 /** Is added to a time of day to make a deadline, which is then above those of the other clocks. */
 const TIME_OF_DAY_BASE_MS = 2 ** 52;
 const TILDE = '~'.charCodeAt(0);
@@ -38,7 +55,14 @@ export function clockOf(key: string | Bytes, deadlineMs: number): DeadlineClock 
 
 type ClocksRow = TableRows['clocks'];
 
-const UNSET: ClocksRow = { type: 'clocks', atMs: 0, outageMs: 0, timeOfDayMs: 0, latestTimeOfDayMs: 0 };
+const UNSET: ClocksRow = {
+  type: 'clocks',
+  atMs: 0,
+  outageMs: 0,
+  timeOfDayMs: 0,
+  latestTimeOfDayMs: 0,
+  clockLagMs: 0,
+};
 
 export class DeadlineClocks {
   #row = UNSET;
@@ -49,24 +73,32 @@ export class DeadlineClocks {
   }
 
   /** Moves the clocks to an entry. */
-  advance(clusterTimeMs: number, { pausedMs, timeOfDay }: RealTime): void {
-    const { atMs, outageMs, timeOfDayMs, latestTimeOfDayMs } = this.#row;
+  advance(clusterTimeMs: number, { pausedMs, timeOfDay }: RealTime, { tracksClockLag }: Rules): void {
+    const { atMs, outageMs, timeOfDayMs, clockLagMs } = this.#row;
     const elapsedMs = clusterTimeMs - atMs;
-    const gapMs =
-      timeOfDay === null || latestTimeOfDayMs === 0
-        ? 0
-        : timeOfDay.earliestMs - latestTimeOfDayMs - elapsedMs;
-    const missedMs = pausedMs ?? (gapMs < MIN_OUTAGE_MS ? 0 : Math.min(gapMs, MAX_TTL_MS));
+    const missedMs = pausedMs ?? this.#outageByTimeOfDayMs(elapsedMs, timeOfDay);
     const expectedMs = timeOfDayMs === 0 ? 0 : timeOfDayMs + elapsedMs + missedMs;
     const { earliestMs = expectedMs, latestMs = expectedMs } = timeOfDay ?? {};
+    // Bounds that a wrong clock has widened do not move it.
+    const nextTimeOfDayMs = Math.min(Math.max(expectedMs, earliestMs), latestMs);
+    const forgottenMs = Math.floor(clusterTimeMs / LAG_RATIO) - Math.floor(atMs / LAG_RATIO);
+    const markMs = expectedMs + Math.max(0, clockLagMs - forgottenMs);
     this.#row = {
       type: 'clocks',
       atMs: clusterTimeMs,
       outageMs: outageMs + missedMs,
-      // Bounds that a wrong clock has widened do not move it.
-      timeOfDayMs: Math.min(Math.max(expectedMs, earliestMs), latestMs),
+      timeOfDayMs: nextTimeOfDayMs,
       latestTimeOfDayMs: timeOfDay?.latestMs ?? 0,
+      clockLagMs: tracksClockLag ? Math.max(0, markMs - nextTimeOfDayMs) : 0,
     };
+  }
+
+  #outageByTimeOfDayMs(elapsedMs: number, timeOfDay: TimeOfDayBounds | null): number {
+    const { latestTimeOfDayMs, clockLagMs } = this.#row;
+    if (timeOfDay === null || latestTimeOfDayMs === 0) return 0;
+    const gapMs = timeOfDay.earliestMs - latestTimeOfDayMs - elapsedMs;
+    const mayBeCorrection = clockLagMs >= MIN_OUTAGE_MS && gapMs * LAG_RATIO > clockLagMs;
+    return gapMs < MIN_OUTAGE_MS || mayBeCorrection ? 0 : Math.min(gapMs, MAX_TTL_MS);
   }
 
   /** Makes the next leader subtract nothing, because a restore or a recovery has decided on that period. */

@@ -41,9 +41,10 @@ export class KeyDeadlines {
     return sumBy(CLOCKS, (clock) => this.#orders[clock].size);
   }
 
-  /** The cluster time of the earliest deadline; Infinity if no key expires. */
-  get earliestMs(): number {
-    return Math.min(...CLOCKS.map((clock) => this.earliestOn(clock) - this.#clocks.offsetMs(clock)));
+  /** Returns the cluster time of the earliest deadline after a further outage; Infinity if no key expires. */
+  earliestAfter(outageMs: number): number {
+    const dueMs = (clock: DeadlineClock): number => this.earliestOn(clock) - this.#clocks.offsetMs(clock);
+    return Math.min(dueMs('cluster'), dueMs('ttl') - outageMs, dueMs('timeOfDay') - outageMs);
   }
 
   /** Returns the earliest deadline on one clock, as it is stored; Infinity if there is none. */

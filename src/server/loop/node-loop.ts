@@ -368,6 +368,7 @@ export class NodeLoop {
       case 'space':
         return this.space.reportOwnPressure(event.of, event.isLow);
       case 'stop':
+        this.#expirer.checkNow(now);
         this.#shutdown ??= new GracefulShutdown(
           {
             transfers: this.#transfers,
@@ -492,6 +493,7 @@ export class NodeLoop {
     for (const message of output.messages) this.#deps.peers.send(message.to, { type: 'raft', message });
     if (output.persist !== null) {
       this.#clock.recordLogWrite(output.persist);
+      this.#realTime.recordReceived(output.persist.append, now);
       this.#deps.persist(output.persist);
     }
     for (const fetch of output.fetches) this.#deps.fetch(fetch);
@@ -535,9 +537,9 @@ export class NodeLoop {
     if (led && (!this.view.isLeader || leadership.term !== term)) this.#clock.leadershipEnded();
     if (this.view.isLeader && (!led || leadership.term !== term)) {
       this.#clock.leadershipBegan(now, this.#raft.clusterTimeMs);
-      this.#realTime.leadershipBegan();
       this.#grace.onElected(now);
     }
+    this.#realTime.onLeadershipChanged(this.view);
     this.leaderless.onLeadershipChanged(now);
     this.#expirer.onLeadershipChanged(now);
     this.#compactor.onLeadershipChanged();

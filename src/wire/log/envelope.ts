@@ -8,7 +8,7 @@
  *          2   cluster time     8 bytes, milliseconds
  *         10   request count    4 bytes
  *         14   sender count     4 bytes
- *         18   real time        only in format 4: 4 bytes pause, or all ones if it is unknown;
+ *         18   real time        from format 4 on: 4 bytes pause, or all ones if it is unknown;
  *                               8 bytes each for the earliest and the latest time of day, or zeros
  *              each sender      2 bytes length, 2 bytes quota weight, the principal, and after a space its credential
  *              each request     8 bytes session, 8 bytes sequence number,
@@ -20,7 +20,7 @@
  * and the decoder throws.
  */
 import type { Principal, PrincipalWeights } from '../../kv/contract/principal.ts';
-import type { CommittedBatch, CommittedRequest, RealTime } from '../../kv/contract/request.ts';
+import type { CommittedBatch, CommittedRequest, RealTime, TimedRules } from '../../kv/contract/request.ts';
 import type { RulesName } from '../../kv/contract/rules.ts';
 import type { Entry } from '../../raft/contract/entry.ts';
 import { getUint53, setUint53 } from '../bytes/uint53.ts';
@@ -53,6 +53,7 @@ const FORMAT_OF_RULES: Readonly<Record<RulesName, number>> = {
   'format 9': 0x89,
   '0.3': 3,
   '0.4': 4,
+  '0.5': 5,
 };
 const RULES_OF_FORMAT = new Map(
   Object.keys(FORMAT_OF_RULES)
@@ -95,25 +96,25 @@ function senderText({ principal, credential }: Sender): string {
 /**
  * Encodes requests as the data of one log entry. `weights` is the leader's setting for the clients' quota
  * weights. The weights are stored in the entry, so that every node enforces the same quotas regardless of its
- * own settings. With `realTime`, the entry has the rules of feature level 0.4, and otherwise those of 0.3.
+ * own settings. Without `timed`, the entry has the rules of feature level 0.3.
  */
 export function encodeEnvelope(
   clusterTimeMs: number,
   requests: readonly EncodedRequest[],
   weights?: PrincipalWeights,
-  realTime?: RealTime,
+  timed?: TimedRules,
 ): Uint8Array {
-  let at = HEADER_BYTES + (realTime === undefined ? 0 : REAL_TIME_BYTES);
+  let at = HEADER_BYTES + (timed === undefined ? 0 : REAL_TIME_BYTES);
   const { senders, numbers } = indexSenders(requests);
   // The leader caches the entry, so it must not keep a block of the pool (bytes/unpooled.ts).
   const target = Buffer.allocUnsafeSlow(at + bodyBytes(requests, senders.keys()));
   const view = new DataView(target.buffer, target.byteOffset, target.byteLength);
-  view.setUint8(0, FORMAT_OF_RULES[realTime === undefined ? '0.3' : '0.4']);
+  view.setUint8(0, FORMAT_OF_RULES[timed?.rules ?? '0.3']);
   view.setUint8(1, KIND_REQUESTS);
   setUint53(view, TIME_OFFSET, clusterTimeMs);
   view.setUint32(REQUESTS_OFFSET, requests.length);
   view.setUint32(PRINCIPALS_OFFSET, senders.size);
-  if (realTime !== undefined) writeRealTime(view, realTime);
+  if (timed !== undefined) writeRealTime(view, timed.realTime);
   for (const [text, { principal }] of senders) {
     view.setUint16(at, text.length);
     view.setUint16(at + 2, weights?.get(principal) ?? 1);
@@ -141,7 +142,8 @@ function writeRealTime(view: DataView, { pausedMs, timeOfDay }: RealTime): void 
   setUint53(view, HEADER_BYTES + 12, timeOfDay?.latestMs ?? 0);
 }
 
-function readRealTime(view: DataView): RealTime {
+function readRealTime(view: DataView, rules: RulesName): RealTime | undefined {
+  if (rules !== '0.4' && rules !== '0.5') return undefined;
   const pausedMs = view.getUint32(HEADER_BYTES);
   const earliestMs = readUint53OrThrow(view, HEADER_BYTES + 4);
   const latestMs = readUint53OrThrow(view, HEADER_BYTES + 12);
@@ -204,7 +206,7 @@ export function isEnvelopeFormat(format: number): boolean {
 /** Decodes the data of a command entry. Throws if it is malformed. Keys and values are views of `data`. */
 export function decodeEnvelope(data: Uint8Array): CommittedBatch {
   const { view, rules } = readHeader(data);
-  const realTime = rules === '0.4' ? readRealTime(view) : undefined;
+  const realTime = readRealTime(view, rules);
   const count = view.getUint32(REQUESTS_OFFSET);
   const { principals, end: start } = decodePrincipals(
     data,
@@ -263,6 +265,12 @@ function decodePrincipals(
 /** Returns the leader's timestamp in a command entry, without decoding the entry's requests. */
 export function peekClusterTime(data: Uint8Array): number {
   return readUint53OrThrow(readHeader(data).view, TIME_OFFSET);
+}
+
+/** Like `peekClusterTime`, for the real time. */
+export function peekRealTime(data: Uint8Array): RealTime | undefined {
+  const { view, rules } = readHeader(data);
+  return readRealTime(view, rules);
 }
 
 function readUint53OrThrow(view: DataView, at: number): number {

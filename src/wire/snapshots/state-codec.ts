@@ -22,6 +22,7 @@
  *  18 clocks     cluster time, total outage, time of day, its upper bound; from feature level 0.4
  *  19 new cluster  its first revision, flags (1 preserve TTLs, 2 the age is known), the age of the backup, the
  *                cluster id in hexadecimal (as a key); after the history, from feature level 0.4
+ *  20            like 18 for clocks that are behind the log, followed by their lag; from feature level 0.5
  *
  * Keys and owners (client identities) have a 2-byte length prefix, and values a 4-byte length prefix.
  * All other fields are 8-byte big-endian numbers; ids and leases are signed.
@@ -75,8 +76,9 @@ export const ROW_KIND = {
   login: 17,
   clocks: 18,
   newCluster: 19,
+  laggingClocks: 20,
 } as const satisfies Record<
-  StateRow['type'] | 'expiringRecord' | 'expiringPut' | 'keepingPut' | 'expiringKeepingPut',
+  StateRow['type'] | 'expiringRecord' | 'expiringPut' | 'keepingPut' | 'expiringKeepingPut' | 'laggingClocks',
   number
 >;
 
@@ -233,12 +235,14 @@ function decodeFields(reader: ByteReader, kind: number): StateRow {
     case ROW_KIND.leaseLimit:
       return { type: 'leaseLimit', maxLeases: readCount(reader) };
     case ROW_KIND.clocks:
+    case ROW_KIND.laggingClocks:
       return {
         type: 'clocks',
         atMs: readCount(reader),
         outageMs: readCount(reader),
         timeOfDayMs: readCount(reader),
         latestTimeOfDayMs: readCount(reader),
+        clockLagMs: kind === ROW_KIND.laggingClocks ? readCount(reader) : 0,
       };
     case ROW_KIND.newCluster:
       return decodeNewCluster(reader);

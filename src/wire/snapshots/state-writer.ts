@@ -107,6 +107,7 @@ export class StateRowWriter {
         this.#writeCount(row.outageMs);
         this.#writeCount(row.timeOfDayMs);
         this.#writeCount(row.latestTimeOfDayMs);
+        if (row.clockLagMs > 0) this.#writeCount(row.clockLagMs);
         return EMPTY_BYTES;
       case 'session':
         this.#writeId(row.id);
@@ -219,6 +220,7 @@ export class StateRowWriter {
 
 function kindOf(row: StateRow): number {
   if (row.type === 'record' && row.record.deadlineMs !== undefined) return ROW_KIND.expiringRecord;
+  if (row.type === 'clocks' && row.clockLagMs > 0) return ROW_KIND.laggingClocks;
   if (row.type !== 'put') return ROW_KIND[row.type];
   if (row.value === 'keep') {
     return row.deadlineMs === undefined ? ROW_KIND.keepingPut : ROW_KIND.expiringKeepingPut;

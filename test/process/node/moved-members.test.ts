@@ -41,7 +41,7 @@ test('when members move with their data, the others find them without a restart'
 test('copies of the directories of a new cluster know only the addresses in their `--peers`', async () => {
   await using cluster = await startCluster({ name: 'copied' });
   await using elsewhere = await planCluster({ name: 'copied' });
-  await untilLevel(cluster.nodes, '0.4');
+  await untilLevel(cluster.nodes, '0.5');
   const [original, copy] = [cluster.node('n1'), elsewhere.node('n1')];
   await original.stop();
   await cp(original.dataDir, copy.dataDir, { recursive: true });

@@ -14,8 +14,8 @@ async function clusterWithDeadlines(options: Parameters<typeof startCluster>[0])
   const cluster = await startCluster(options);
   const db = await cluster.connect();
   await waitFor(
-    'level 0.4',
-    async () => (await (await cluster.leader()).status()).level === '0.4' || undefined,
+    'level 0.5',
+    async () => (await (await cluster.leader()).status()).level === '0.5' || undefined,
   );
   const sentAt = performance.now();
   await db.put('hour', 'x', { ttlMs: HOUR_MS });

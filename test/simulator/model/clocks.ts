@@ -13,16 +13,24 @@ import { bytesToText, type ModelClocks, type ModelState, NO_CLOCKS } from './sta
 
 /** A shorter gap between two leaders is an ordinary failover. It must equal the limit in src/kv. */
 export const MIN_OUTAGE_MS = 2_000;
+/** Clocks that lag are trusted for a gap this many times shorter, and after a time this many times longer. */
+const LAG_RATIO = 100;
 /** A record stores a time of day as this number plus the milliseconds since 1970. */
 export const TIME_OF_DAY_MARK = 2 ** 52;
 
 /** Returns the state at the start of a log entry. Cluster time never decreases. */
 export function beginEntry(state: ModelState, batch: Omit<CommittedBatch, 'requests'>): ModelState {
   const { rules, realTime } = batch;
-  if (rules !== '0.3' && rules !== '0.4') throw new Error(`the model does not have the rules of ${rules}`);
+  if (rules === 'format 8' || rules === 'format 9')
+    throw new Error(`the model does not have the rules of ${rules}`);
   const clusterTimeMs = Math.max(state.clusterTimeMs, batch.clusterTimeMs);
   const clocks = realTime === undefined ? state.clocks : advanceClocks(state.clocks, clusterTimeMs, realTime);
-  return { ...state, rules, clusterTimeMs, clocks };
+  // Before level 0.5, the log remembers no later time than that of its last entry.
+  return { ...state, rules, clusterTimeMs, clocks: rules === '0.4' ? withoutLag(clocks) : clocks };
+}
+
+function withoutLag(clocks: ModelClocks): ModelClocks {
+  return clocks.clockLagMs === 0 ? clocks : { ...clocks, clockLagMs: 0 };
 }
 
 function advanceClocks(before: ModelClocks, atMs: number, { pausedMs, timeOfDay }: RealTime): ModelClocks {
@@ -30,16 +38,20 @@ function advanceClocks(before: ModelClocks, atMs: number, { pausedMs, timeOfDay 
   let outageMs = pausedMs ?? 0;
   if (pausedMs === null && timeOfDay !== null && before.latestTimeOfDayMs !== null) {
     const uncountedMs = timeOfDay.earliestMs - (before.latestTimeOfDayMs + countedMs);
-    if (uncountedMs >= MIN_OUTAGE_MS) outageMs = Math.min(uncountedMs, MAX_TTL_MS);
+    const isTrusted = before.clockLagMs < MIN_OUTAGE_MS || uncountedMs <= before.clockLagMs / LAG_RATIO;
+    if (uncountedMs >= MIN_OUTAGE_MS && isTrusted) outageMs = Math.min(uncountedMs, MAX_TTL_MS);
   }
   // The time of day follows cluster time for as long as that keeps it within the bounds.
   let timeOfDayMs = before.timeOfDayMs === null ? null : before.timeOfDayMs + countedMs + outageMs;
+  const forgottenMs = Math.trunc(atMs / LAG_RATIO) - Math.trunc(before.atMs / LAG_RATIO);
+  const markMs = (timeOfDayMs ?? 0) + Math.max(0, before.clockLagMs - forgottenMs);
   if (timeOfDay !== null) {
     if (timeOfDayMs === null || timeOfDayMs < timeOfDay.earliestMs) timeOfDayMs = timeOfDay.earliestMs;
     if (timeOfDayMs > timeOfDay.latestMs) timeOfDayMs = timeOfDay.latestMs;
   }
   const latestTimeOfDayMs = timeOfDay?.latestMs ?? null;
-  return { atMs, outageMs: before.outageMs + outageMs, timeOfDayMs, latestTimeOfDayMs };
+  const clockLagMs = Math.max(0, markMs - (timeOfDayMs ?? 0));
+  return { atMs, outageMs: before.outageMs + outageMs, timeOfDayMs, latestTimeOfDayMs, clockLagMs };
 }
 
 /** Returns the deadline to store for a key that must expire `ms` after the current entry. */

@@ -66,17 +66,17 @@ export class QueueDraft {
 
   parseJob(json: string): JobState {
     const job = parseJobState(json);
-    return this.#state.rules === '0.4' ? job : { ...job, startedAtMs: undefined };
+    return this.#state.rules !== '0.3' ? job : { ...job, startedAtMs: undefined };
   }
 
   /** Returns the state with which a waiting job is claimed. */
   startedJob(key: string): JobState {
     const { rules, clusterTimeMs } = this.#state;
-    return { ...this.job(key), startedAtMs: rules === '0.4' ? clusterTimeMs : undefined };
+    return { ...this.job(key), startedAtMs: rules !== '0.3' ? clusterTimeMs : undefined };
   }
 
   isPaused(queue: string): boolean {
-    return this.#state.rules === '0.4' && this.get(`${queue}paused/`) !== undefined;
+    return this.#state.rules !== '0.3' && this.get(`${queue}paused/`) !== undefined;
   }
 
   /** Records the last of the claimed jobs of each schedule that has not started before. */
@@ -97,7 +97,7 @@ export class QueueDraft {
   /** Returns the key that records the last job of the schedule to which a running job belongs. */
   lastJobKey(queue: string, id: string): string | undefined {
     const { schedule } = this.job(`${queue}running/${id}`);
-    if (schedule === undefined || this.#state.rules !== '0.4') return undefined;
+    if (schedule === undefined || this.#state.rules === '0.3') return undefined;
     return `${queue}lastJob/${bytesToText(Buffer.from(schedule))}`;
   }
 

@@ -45,7 +45,7 @@ export const QUEUE_MODELS: OperationModels<QueueName> = {
       const id = storedJobId(revision, ordinal);
       draft.put(`${queue}item/${id}`, value);
       const job = draft.parseJob(utf8Text(settings));
-      const knowsTimeOfDay = before.rules === '0.4' && before.clocks.latestTimeOfDayMs !== null;
+      const knowsTimeOfDay = before.rules !== '0.3' && before.clocks.latestTimeOfDayMs !== null;
       const runAtMs = knowsTimeOfDay ? parseRunAtMs(utf8Text(settings)) : undefined;
       if (runAtMs === undefined) draft.schedule(queue, id, job, delayMs);
       else draft.scheduleAt(queue, id, job, runAtMs);

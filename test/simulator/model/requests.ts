@@ -70,7 +70,7 @@ export function stepRequest(
   const { predecessors = [], canceled = [] } = request.order ?? {};
   const blocks = (response: OperationResponse | null | undefined): boolean =>
     !response ||
-    (state.rules === '0.4' && response.type === 'failure' && response.failure.code === 'LEASE_EXISTS');
+    (state.rules !== '0.3' && response.type === 'failure' && response.failure.code === 'LEASE_EXISTS');
   if (predecessors.some((distance) => blocks(storedResponse(session, sequence - distance)))) {
     return rejectRequest(state, { code: 'OUT_OF_ORDER' });
   }

@@ -25,7 +25,7 @@ export interface ModelState {
   readonly clusterTimeMs: number;
   readonly clocks: ModelClocks;
   /** The rules of the entry that is being applied. */
-  readonly rules: '0.3' | '0.4';
+  readonly rules: '0.3' | '0.4' | '0.5';
   readonly records: RecordMap;
   /** The newest change. The list is never compacted. */
   readonly lastChange: KeyChange | null;
@@ -46,10 +46,18 @@ export interface ModelClocks {
   readonly timeOfDayMs: number | null;
   /** The upper bound in the last report; null if it had none. */
   readonly latestTimeOfDayMs: number | null;
+  /** How far `timeOfDayMs` is behind the latest time that the log has seen. */
+  readonly clockLagMs: number;
 }
 
 /** The clocks before the first report. */
-export const NO_CLOCKS: ModelClocks = { atMs: 0, outageMs: 0, timeOfDayMs: null, latestTimeOfDayMs: null };
+export const NO_CLOCKS: ModelClocks = {
+  atMs: 0,
+  outageMs: 0,
+  timeOfDayMs: null,
+  latestTimeOfDayMs: null,
+  clockLagMs: 0,
+};
 
 /** The records by the `bytesToText` of their keys. */
 export type RecordMap = SortedMap<string, KvRecord>;

@@ -21,9 +21,9 @@ export const PROGRESS: readonly Mutant[] = [
     name: 'progress-grace-delays-keys',
     effect: 'A key outlives its TTL by minutes during grace periods.',
     file: 'src/server/loop/leader/expirer.ts',
-    find: 'this.#checkedTimeMs < machine.earliestKeyDeadlineMs',
+    find: 'this.#checkedTimeMs < this.#keyDueMs(timeMs, now)',
     replace:
-      'this.#checkedTimeMs - grace.allowedOverdueMs(this.#checkedTimeMs) < machine.earliestKeyDeadlineMs',
+      'this.#checkedTimeMs - grace.allowedOverdueMs(this.#checkedTimeMs) < this.#keyDueMs(timeMs, now)',
     detector: violates('fleet', 'a key expires in bounded real time', 4),
   },
   {

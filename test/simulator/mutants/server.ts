@@ -362,8 +362,8 @@ export const SERVER: readonly Mutant[] = [
     name: 'server-keys-expire-late',
     effect: 'The leader expires a key only when it has been due for three seconds.',
     file: 'src/server/loop/leader/expirer.ts',
-    find: 'this.#checkedTimeMs < machine.earliestKeyDeadlineMs',
-    replace: 'this.#checkedTimeMs < machine.earliestKeyDeadlineMs + 3_000',
+    find: 'this.#checkedTimeMs < this.#keyDueMs(timeMs, now)',
+    replace: 'this.#checkedTimeMs < this.#keyDueMs(timeMs, now) + 3_000',
     detector: { firstSeed: 2, simulator: { minutes: 0.5, load: 'light', expiry: 'often', kinds: ['crash'] } },
   },
   {

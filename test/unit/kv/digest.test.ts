@@ -4,6 +4,7 @@ import type { KvRecord, Operation } from '../../../src/kv/contract/operation-and
 import { Murmur128 } from '../../../src/kv/digest/murmur128.ts';
 import { SetDigest } from '../../../src/kv/digest/set-digest.ts';
 import { hashScalars, RecordHasher } from '../../../src/kv/digest/state-hash.ts';
+import { RULES } from '../../../src/kv/state/rules.ts';
 import { KvState, type KvTables } from '../../../src/kv/state/state.ts';
 import { ALL, bytes, compact, increment, one, put, remove, Store } from './store.ts';
 
@@ -157,7 +158,7 @@ test('replaced, incremented and deleted records do not affect the digest after t
 const TOUCHED: Readonly<Record<keyof KvTables, (tables: KvTables) => void>> = {
   records: ({ records }) => records.digest.add(LANES),
   history: ({ history }) => history.events.total.add(LANES),
-  clocks: ({ clocks }) => clocks.advance(0, { pausedMs: 1, timeOfDay: null }),
+  clocks: ({ clocks }) => clocks.advance(0, { pausedMs: 1, timeOfDay: null }, RULES['0.5']),
   imports: ({ imports }) => imports.digest.add(LANES),
   leases: ({ leases }) => leases.digest.add(LANES),
   leaseLimit: ({ leaseLimit }) => leaseLimit.set(7),

@@ -36,16 +36,16 @@ describe('the bytes of version 1', () => {
     expect(plainBytes(decodeEnvelope(data))).toEqual({ rules: '0.3', clusterTimeMs: 2 ** 41, requests });
   });
 
-  it('are unchanged for an envelope with real time', () => {
+  it.each(['0.4', '0.5'] as const)('are unchanged for an envelope of level %s', (rules) => {
     const realTime = { pausedMs: 700, timeOfDay: { earliestMs: 2 ** 40, latestMs: 2 ** 40 + 3 } };
-    const data = encodeEnvelope(2 ** 41, [], undefined, realTime);
-    expect(Buffer.from(data).toString('hex')).toBe(GOLDEN['envelope 0.4']);
-    expect(decodeEnvelope(data)).toEqual({ rules: '0.4', clusterTimeMs: 2 ** 41, realTime, requests: [] });
+    const data = encodeEnvelope(2 ** 41, [], undefined, { rules, realTime });
+    expect(Buffer.from(data).toString('hex')).toBe(GOLDEN[`envelope ${rules}`]);
+    expect(decodeEnvelope(data)).toEqual({ rules, clusterTimeMs: 2 ** 41, realTime, requests: [] });
   });
 
   it('are recorded for every current format, and for no other', () => {
     expect(Object.keys(GOLDEN).toSorted()).toEqual(
-      ['envelope', 'envelope 0.4', ...formats.map(({ title }) => title)].toSorted(),
+      ['envelope', 'envelope 0.4', 'envelope 0.5', ...formats.map(({ title }) => title)].toSorted(),
     );
   });
 });

@@ -37,6 +37,7 @@ const ROWS: { readonly [K in StateRow['type']]: Extract<StateRow, { type: K }> }
     outageMs: 2 ** 33,
     timeOfDayMs: 2 ** 41,
     latestTimeOfDayMs: 2 ** 41 + 3,
+    clockLagMs: 0,
   },
   session: {
     type: 'session',
@@ -101,6 +102,11 @@ const GOLDEN: readonly (readonly [row: StateRow, hex: string])[] = [
   [
     { ...ROWS.newCluster, ageMs: undefined, preserveTtls: true },
     '0000001d 13 000000000000012c 0000000000000001 0000000000000000 0002 6162',
+  ],
+  [ROWS.clocks, '00000021 12 0000000000000005 0000000200000000 0000020000000000 0000020000000003'],
+  [
+    { ...ROWS.clocks, clockLagMs: 7 },
+    '00000029 14 0000000000000005 0000000200000000 0000020000000000 0000020000000003 0000000000000007',
   ],
   [ROWS.access, '00000010 09 0000000000000005 00000003 6f6e65'],
   [ROWS.fence, '00000014 08 0001 61 0007 757365723a6369 00000003 6f6e65'],

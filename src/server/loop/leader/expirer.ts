@@ -60,7 +60,7 @@ interface ExpirerParts {
   readonly machine: StateMachine;
   readonly view: LeaderView;
   readonly clock: ClusterClock;
-  readonly realTime: Pick<RealTimeRecorder, 'isEntryDue'>;
+  readonly realTime: Pick<RealTimeRecorder, 'next' | 'isEntryDue'>;
   readonly grace: Pick<FleetGrace, 'allowedOverdueMs'>;
   readonly meters: NodeMetrics;
   readonly timers: TimerQueue;
@@ -103,8 +103,8 @@ export class Expirer {
           machine.sessionsDue(timeMs - grace.allowedOverdueMs(timeMs), MAX_SESSIONS_PER_EXPIRY),
           term,
         ),
-      () =>
-        this.#checkedTimeMs < machine.earliestKeyDeadlineMs
+      (timeMs, _, now) =>
+        this.#checkedTimeMs < this.#keyDueMs(timeMs, now)
           ? null
           : { type: 'keyExpire', limit: MAX_KEYS_PER_EXPIRY },
       (timeMs, _, now) => this.#timeCheckpointIfDue(timeMs, now),
@@ -130,6 +130,13 @@ export class Expirer {
     this.#timer.runBy(mayProposeNext ? now : now + EXPIRY_CHECK_INTERVAL_MS);
   }
 
+  /** Checks in the next turn. A node that stops calls it, so that a clock that was just set is in the log. */
+  checkNow(now: Millis): void {
+    if (this.#term === null) return;
+    this.#nextCheckAt = now;
+    this.#timer.runBy(now);
+  }
+
   /** Proposes the expiry of keys, leases and sessions that are due. */
   #proposeDueExpiries(now: Millis, pausedMs: Millis): void {
     const { machine, clock, propose, hasPeers } = this.#parts;
@@ -153,8 +160,9 @@ export class Expirer {
     }
     // Leases must not age while the process is paused, but the loop detects a pause only by waking
     // up late (pause-detector.ts). Heartbeats wake a leader with peers often enough; one without needs this
-    // timer.
-    if (this.#hasAgingData && !hasPeers()) this.#timer.runBy(this.#nextCheckAt);
+    // timer. While keys expire, every leader needs it to notice a pause or a jump of the time of day.
+    if (machine.expiringKeyCount > 0 || (this.#hasAgingData && !hasPeers()))
+      this.#timer.runBy(this.#nextCheckAt);
     // Sleep until one interval before the next deadline. Cluster time never runs faster than this node's
     // clock, so the deadline cannot come sooner. Because the timer is early, a pause that lasts beyond the
     // deadline delays it by at least one interval, which is enough to skip a check (`#hasSkipped`).
@@ -172,6 +180,16 @@ export class Expirer {
     return ids;
   }
 
+  /**
+   * Returns the cluster time at which a key is due, given the pause that the next entry will report. A pause gets no
+   * entry of its own, because on a slow disk that entry would cause the next pause.
+   */
+  #keyDueMs(timeMs: Millis, now: Millis): Millis {
+    const { machine, realTime } = this.#parts;
+    if (machine.expiringKeyCount === 0) return NEVER;
+    return machine.earliestKeyDeadlineAfter(realTime.next(now, timeMs)?.realTime.pausedMs ?? 0);
+  }
+
   /** Whether the store has leases, or keys that expire. */
   get #hasAgingData(): boolean {
     const { leaseCount, expiringKeyCount } = this.#parts.machine;
@@ -181,7 +199,8 @@ export class Expirer {
   /** The cluster time at which the next time checkpoint is due; infinite if none is needed. */
   #timeCheckpointDueMs(timeMs: Millis, now: Millis): Millis {
     const { machine, realTime } = this.#parts;
-    if (machine.expiringKeyCount > 0 && realTime.isEntryDue(now, timeMs)) return timeMs;
+    const next = machine.expiringKeyCount > 0 ? realTime.next(now, timeMs) : undefined;
+    if (next !== undefined && realTime.isEntryDue(now, next.realTime)) return timeMs;
     return this.#hasAgingData ? machine.clusterTimeMs + TIME_CHECKPOINT_INTERVAL_MS : NEVER;
   }
 

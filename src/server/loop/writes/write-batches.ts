@@ -6,7 +6,7 @@ import { invariant } from '../../../base/assert.ts';
 import type { Millis } from '../../../base/clock.ts';
 import type { Operation, OperationResponse } from '../../../kv/contract/operation-and-query-types.ts';
 import type { Principal, PrincipalWeights } from '../../../kv/contract/principal.ts';
-import type { RealTime } from '../../../kv/contract/request.ts';
+import type { TimedRules } from '../../../kv/contract/request.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
 import type { MemberId, Term } from '../../../raft/contract/types.ts';
 import type { ErrorCode, Outcome } from '../../../wire/errors.ts';
@@ -143,14 +143,14 @@ export function encodeProposals(
   groups: readonly (readonly Proposal[])[],
   clusterTimeMs: number,
   weights: PrincipalWeights | undefined,
-  realTime: RealTime | undefined,
+  timed: TimedRules | undefined,
 ): Uint8Array[] {
   return groups.map((proposals, at) =>
     encodeEnvelope(
       clusterTimeMs,
       proposals.map(({ encoded }) => encoded),
       weights,
-      at === 0 ? realTime : realTime && { ...realTime, pausedMs: 0 },
+      at === 0 ? timed : timed && { ...timed, realTime: { ...timed.realTime, pausedMs: 0 } },
     ),
   );
 }

@@ -285,13 +285,11 @@ export class WritePath {
     const ref = this.#nextRef++;
     const stamp = this.#clock.stamp(now);
     this.#proposed.set(ref, groups);
-    const realTime = this.#realTime.next(now, stamp);
-    const payloads = batches.encodeProposals(groups, stamp, weights, realTime);
+    const timed = this.#realTime.next(now, stamp);
+    const payloads = batches.encodeProposals(groups, stamp, weights, timed);
     const { lastIndex } = this.#raft;
     this.#raft.step({ type: 'propose', ref, payloads, awaitedBy: batches.forwardingPeersOf(proposals) }, now);
-    if (realTime !== undefined && this.#raft.lastIndex > lastIndex) {
-      this.#realTime.recordAppended(now, stamp, realTime);
-    }
+    if (this.#raft.lastIndex > lastIndex) this.#realTime.recordAppended(now, stamp, timed?.realTime);
   }
 
   /**

@@ -6,7 +6,7 @@
 
 import type { Entry } from '../../../../src/raft/contract/entry.ts';
 import type { Term } from '../../../../src/raft/contract/types.ts';
-import { INITIAL_FEATURE_LEVEL } from '../../../../src/wire/versions.ts';
+import { INITIAL_FEATURE_LEVEL, LEVEL_0_4, LEVEL_0_5 } from '../../../../src/wire/versions.ts';
 import type { Observation } from '../../invariants/model/invariant.ts';
 import { InvariantViolation } from '../../invariants/model/invariant.ts';
 import { featureLevelOf, RulesFollowLevel } from '../../invariants/service/feature-levels.ts';
@@ -29,8 +29,8 @@ export class MixedVersions {
    * members that did not support it at that time.
    */
   readonly #raised = new Map<Term, { readonly level: number; readonly without: readonly SimulatedNode[] }>();
-  /** Null once there may be a second history, which can begin at any level. */
-  #rules: RulesFollowLevel | null = new RulesFollowLevel();
+  /** Empty once there may be a second history, which can begin at any level. */
+  #rules = [LEVEL_0_4, LEVEL_0_5].map((level) => new RulesFollowLevel(level));
 
   constructor(nodes: readonly SimulatedNode[], members: () => readonly SimulatedNode[]) {
     this.#nodes = nodes;
@@ -52,14 +52,14 @@ export class MixedVersions {
    * @throws InvariantViolation
    */
   observe(observation: Observation, nowMs: number): void {
-    this.#rules?.observe(observation, nowMs);
+    for (const rules of this.#rules) rules.observe(observation, nowMs);
     if (observation.type === 'persist') this.#recordProposedLevels(observation.write.append, nowMs);
     if (observation.type === 'applied') this.#checkCommittedLevel(observation.entry, nowMs);
   }
 
   /** Tracks the highest level without checking it, for a cluster that may have two histories. */
   trackLevel(observation: Observation): void {
-    this.#rules = null;
+    this.#rules = [];
     if (observation.type !== 'persist') return;
     for (const entry of observation.write.append) this.#level = Math.max(this.#level, featureLevelOf(entry));
   }

@@ -1,6 +1,6 @@
 /** Generates one fault of a given kind, with random parameters. */
 
-import { INITIAL_FEATURE_LEVEL, LEVEL_0_4 } from '../../../../src/wire/versions.ts';
+import { INITIAL_FEATURE_LEVEL, LEVEL_0_4, LEVEL_0_5 } from '../../../../src/wire/versions.ts';
 import type { RandomStream } from '../../kernel/random.ts';
 import { WRONG_CLOCK_ERRORS_MS } from '../../model/time-of-day.ts';
 import type { FaultKind, FaultSpec, FaultTarget } from './faults.ts';
@@ -114,7 +114,7 @@ export function generateFaultSpec(
     case 'other members':
       return { kind, target: draws.chance(50) ? size + draws.below(SPARE_NODE_COUNT) : target };
     case 'other version':
-      return { kind, target, maxLevel: draws.pick([INITIAL_FEATURE_LEVEL, LEVEL_0_4, LEVEL_0_4, LEVEL_0_4]) };
+      return { kind, target, maxLevel: draws.pick([INITIAL_FEATURE_LEVEL, LEVEL_0_4, LEVEL_0_5, LEVEL_0_5]) };
     case 'wrong clock':
       return {
         kind,

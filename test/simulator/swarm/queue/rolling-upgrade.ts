@@ -2,7 +2,7 @@
  * Upgrades the nodes of a queue run from version 0.3 while its workers are busy. Other faults come between the
  * steps, some nodes are rolled back, and one more fault strikes when the leader proposes the new level.
  */
-import { INITIAL_FEATURE_LEVEL, LEVEL_0_4 } from '../../../../src/wire/versions.ts';
+import { INITIAL_FEATURE_LEVEL, LEVEL_0_5 } from '../../../../src/wire/versions.ts';
 import type { RandomStream } from '../../kernel/random.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 import type { MixedVersions } from '../faults/mixed-versions.ts';
@@ -36,14 +36,14 @@ export class RollingUpgrade {
     for (const node of nodes) {
       injectWorkerFault();
       await injectNodeFault();
-      await this.#restart(node, LEVEL_0_4);
+      await this.#restart(node, LEVEL_0_5);
       if (draws.chance(70)) continue;
       await this.#restart(node, INITIAL_FEATURE_LEVEL);
       invariants.count('rollbacks with a queue');
-      await this.#restart(node, LEVEL_0_4);
+      await this.#restart(node, LEVEL_0_5);
     }
     // A crash would restart the ten seconds, so only workers fail and leaders change until the proposal.
-    for (let waitedMs = 0; versions.level < LEVEL_0_4; waitedMs += FAULT_INTERVAL_MS) {
+    for (let waitedMs = 0; versions.level < LEVEL_0_5; waitedMs += FAULT_INTERVAL_MS) {
       if (waitedMs > RAISED_WITHIN_MS) {
         invariants.violated('an upgraded cluster raises its level', `it has not after ${waitedMs} ms`);
       }
@@ -60,7 +60,7 @@ export class RollingUpgrade {
     await pause(draws.pick([0, 1, 5]));
     const node = draws.pick([...nodes, ...nodes.filter(({ isLeader }) => isLeader)]);
     if (draws.chance(50)) await this.#restart(node, INITIAL_FEATURE_LEVEL);
-    await this.#restart(node, LEVEL_0_4);
+    await this.#restart(node, LEVEL_0_5);
   }
 
   async #restart(node: SimulatedNode, maxLevel: number): Promise<void> {
