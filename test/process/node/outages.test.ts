@@ -2,9 +2,10 @@
 import { describe, expect, test } from 'vitest';
 
 import type { Cluster, Database } from '../../support/cluster.ts';
-import { startCluster } from '../../support/cluster.ts';
+import { planCluster, startCluster } from '../../support/cluster.ts';
 import { withFaults } from '../../support/faults/with-faults.ts';
 import { waitFor } from '../../support/harness/wait-for.ts';
+import { untilLevel } from '../../support/versions/cluster-report.ts';
 
 const TTL_MS = 3_000;
 const HOUR_MS = 3_600_000;
@@ -13,10 +14,7 @@ const HOUR_MS = 3_600_000;
 async function clusterWithDeadlines(options: Parameters<typeof startCluster>[0]) {
   const cluster = await startCluster(options);
   const db = await cluster.connect();
-  await waitFor(
-    'level 0.5',
-    async () => (await (await cluster.leader()).status()).level === '0.5' || undefined,
-  );
+  await untilLevel(cluster.nodes, '0.5');
   const sentAt = performance.now();
   await db.put('hour', 'x', { ttlMs: HOUR_MS });
   await db.leases.grant({ id: 1n, ttlMs: HOUR_MS });
@@ -93,4 +91,65 @@ describe.each([2 * HOUR_MS, -2 * HOUR_MS])('a clock that jumps by %i ms', (jumpM
       expect(await db.queue('later').counts()).toMatchObject({ delayed: 1 });
     },
   );
+});
+
+// Guarantees: TTL-2, TTL-8
+describe('a key and a job of an hour keep their time', { tags: ['cc'] }, () => {
+  const DAY_MS = 24 * HOUR_MS;
+
+  async function stepClocks(cluster: Cluster, ms: number): Promise<void> {
+    for (const node of cluster.nodes) await cluster.clockJump(node, ms);
+  }
+
+  async function restart(cluster: Cluster, stepMs = 0): Promise<void> {
+    await cluster.stop(cluster.node('n1'));
+    await stepClocks(cluster, stepMs);
+    await cluster.startAll();
+  }
+
+  test.each<[string, number, number, (cluster: Cluster) => Promise<void>]>([
+    [
+      'if the only clock is corrected just before a restart',
+      1,
+      -DAY_MS,
+      async (cluster) => {
+        await stepClocks(cluster, DAY_MS);
+        await restart(cluster);
+      },
+    ],
+    [
+      'if three clocks are corrected just before the leader fails',
+      3,
+      -HOUR_MS / 2,
+      async (cluster) => {
+        const leader = await cluster.leader();
+        await cluster.pause(leader);
+        await stepClocks(cluster, HOUR_MS / 2);
+        await leader.kill9();
+      },
+    ],
+    [
+      'if the only node restarts once with a clock that is behind',
+      1,
+      0,
+      async (cluster) => {
+        await restart(cluster, -DAY_MS);
+        await (await cluster.connect()).put('written', 'behind');
+        await restart(cluster, DAY_MS);
+      },
+    ],
+  ])('%s', async (_, nodes, errorMs, correct) => {
+    await using cluster = await planCluster(withFaults({ nodes }));
+    await stepClocks(cluster, errorMs);
+    await cluster.startAll();
+    await untilLevel(cluster.nodes, '0.5');
+    const db = await cluster.connect();
+    const sentAt = performance.now();
+    await db.put('hour', 'x', { ttlMs: HOUR_MS });
+    await db.queue('q').push('delayed', { delayMs: HOUR_MS });
+    await correct(cluster);
+    await db.put('written', 'x');
+    expect((await ageOf(db)).keyMs).toBeLessThanOrEqual(performance.now() - sentAt);
+    expect(await db.queue('q').counts()).toMatchObject({ delayed: 1 });
+  });
 });

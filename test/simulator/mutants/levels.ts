@@ -4,7 +4,7 @@ function violates(kind: 'queue' | 'outages' | 'other-version', invariant: string
   return { simulator: { load: 'light', kinds: [kind] }, invariant };
 }
 
-/** Mutants in the change to feature level 0.4, and in the deadlines that this level measures in real time. */
+/** Mutants in the changes of feature level, and in the deadlines that the cluster measures in real time. */
 export const LEVELS: readonly Mutant[] = [
   {
     name: 'level-new-rules-for-old-entries',
@@ -79,6 +79,30 @@ export const LEVELS: readonly Mutant[] = [
     find: 'Math.min(gapMs, MAX_TTL_MS)',
     replace: '0',
     detector: violates('outages', 'an outage counts for TTLs and job delays'),
+  },
+  {
+    name: 'level-correction-counts-after-boot',
+    effect: 'Keys expire when nodes restart with correct clocks after a start with clocks that were behind.',
+    file: 'src/kv/state/rules.ts',
+    find: 'tracksClockLag: true',
+    replace: 'tracksClockLag: false',
+    detector: violates('outages', 'a key never expires early'),
+  },
+  {
+    name: 'level-correction-counts-after-failover',
+    effect: 'Keys expire if the leader changes just after the clocks were set forward.',
+    file: 'src/server/loop/leader/real-time-recorder.ts',
+    find: 'Math.min(measuredMs, provenMs - countedMs)',
+    replace: 'provenMs - countedMs',
+    detector: violates('outages', 'a key never expires early'),
+  },
+  {
+    name: 'level-correction-not-recorded',
+    effect: 'Keys expire if all nodes restart a few seconds after their clocks were set forward.',
+    file: 'src/server/loop/leader/real-time-recorder.ts',
+    find: 'const MIN_JUMP_MS = 1_000;',
+    replace: 'const MIN_JUMP_MS = Infinity;',
+    detector: violates('outages', 'a key never expires early'),
   },
   {
     name: 'level-outage-counts-for-dedup-ids',

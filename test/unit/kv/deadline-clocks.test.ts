@@ -25,8 +25,10 @@ const sameLeader = (timeOfDay: RealTime['timeOfDay'], pausedMs = 0): RealTime =>
 const newLeader = (timeOfDay: RealTime['timeOfDay']): RealTime => ({ pausedMs: null, timeOfDay });
 
 class TimedStore extends Store {
+  rules: RulesName = '0.5';
+
   append(clusterTimeMs: number, realTime: RealTime | undefined, ...operations: readonly Operation[]) {
-    const rules: RulesName = realTime === undefined ? '0.3' : '0.4';
+    const rules = realTime === undefined ? '0.3' : this.rules;
     const batch = { rules, clusterTimeMs, realTime, requests: operations.map(request) };
     return this.machine.applyBatch({ index: this.machine.appliedIndex + 1, term: 1 }, batch);
   }
@@ -146,6 +148,56 @@ describe('an outage', () => {
     const restored = store.throughSnapshot();
     restored.append(0, newLeader(at(5_000)));
     expect([restored.get('k')?.remainingMs, ...restored.remainingIn('delayed')]).toEqual(remainingMs);
+  });
+});
+
+// Guarantees: TTL-2, TTL-8
+describe('after clocks were behind the log', () => {
+  const HOUR_MS = 3_600_000;
+  const DAY_MS = 24 * HOUR_MS;
+  const YEAR_MS = 365 * DAY_MS;
+
+  /** Returns the total outage after an entry at noon, and then a restart at each cluster time and time of day. */
+  function outageAfter(restarts: readonly (readonly [number, number])[], rules: RulesName = '0.5'): number {
+    let store = new TimedStore();
+    for (const [clusterTimeMs, timeOfDayMs] of [[0, 0] as const, ...restarts]) {
+      store.rules = rules;
+      store.append(clusterTimeMs, newLeader(at(timeOfDayMs)));
+      store = store.throughSnapshot();
+    }
+    return store.machine.clocks.outageMs;
+  }
+
+  // biome-ignore format: one row for each history
+  test.each<[string, (readonly [number, number])[], number]>([
+    ['their correction is no outage', [[0, -DAY_MS], [0, 5_000]], 0],
+    ['their correction in two steps is no outage', [[0, -DAY_MS], [0, -20 * HOUR_MS], [0, 5_000]], 0],
+    ['two hours on those clocks count once', [[0, -DAY_MS], [2 * HOUR_MS, -22 * HOUR_MS], [2 * HOUR_MS, 2 * HOUR_MS]], 0],
+    ['a weekend that they hid is not taken from later keys', [[0, -DAY_MS], [0, 2 * DAY_MS]], 0],
+    ['the outage that follows their correction counts', [[0, -DAY_MS], [0, 0], [0, 12_000]], 12_000],
+    ['an outage counts if it is far too short to correct them', [[0, -YEAR_MS], [0, DAY_MS - YEAR_MS]], DAY_MS],
+    ['an outage counts once they have run for long', [[0, -HOUR_MS], [100 * HOUR_MS, 99 * HOUR_MS], [100 * HOUR_MS, 100 * HOUR_MS]], HOUR_MS],
+    ['by less than two seconds, an outage counts', [[0, -1_999], [0, 10_001]], 12_000],
+  ])('%s', (_, restarts, outageMs) => {
+    expect(outageAfter(restarts)).toBe(outageMs);
+  });
+
+  test('a log of level 0.4 still replays their correction as an outage', () => {
+    const restarts = [[0, -DAY_MS] as const, [0, 5_000] as const];
+    expect(outageAfter(restarts, '0.4')).toBe(DAY_MS + 5_000);
+  });
+
+  test('an entry without bounds does not erase the mark', () => {
+    const store = new TimedStore();
+    for (const bounds of [at(0), null, at(-DAY_MS), at(0)]) store.append(0, newLeader(bounds));
+    expect(store.machine.clocks.outageMs).toBe(0);
+  });
+
+  test('only on a minority, outages keep counting', () => {
+    const store = new TimedStore();
+    for (const bounds of [at(0), at(0, YEAR_MS), at(-DAY_MS, 0), at(DAY_MS)])
+      store.append(0, newLeader(bounds));
+    expect(store.machine.clocks.outageMs).toBe(DAY_MS);
   });
 });
 

@@ -1,7 +1,8 @@
 /**
- * One run with deadlines through outages, at feature level 0.4. Each round sets deadlines of every kind, takes
+ * One run with deadlines through outages, at the newest feature level. Each round sets deadlines of every kind, takes
  * the cluster down, and waits until all of them are reached. In half of the rounds, a minority of the voters has
- * wrong clocks, which jump before, during and after the outage.
+ * wrong clocks, which jump before, during and after the outage. In a last round, the clocks of a majority step,
+ * half of the time on slow disks.
  */
 
 import { createDb, type Db } from '../../../../src/client/db.ts';
@@ -9,7 +10,7 @@ import { writePayload } from '../../../../src/client/engine/rules/request-payloa
 import { storedJobId, workerIdOf } from '../../../../src/ops/queue-records.ts';
 import { WAKE_TIMEOUT_MS } from '../../../../src/ops/queues.ts';
 import { formatEndpoint } from '../../../../src/wire/names/endpoints.ts';
-import { LEVEL_0_4 } from '../../../../src/wire/versions.ts';
+import { FEATURE_LEVELS } from '../../../../src/wire/versions.ts';
 import { InvariantViolation, type Observation } from '../../invariants/model/invariant.ts';
 import { MIN_OUTAGE_MS } from '../../model/clocks.ts';
 import { SIMULATION_EPOCH_MS, WRONG_CLOCK_ERRORS_MS } from '../../model/time-of-day.ts';
@@ -21,6 +22,7 @@ import { simulatedDriver } from '../../workload/recording/simulated-client.ts';
 import { bytes, getQuery } from '../../workload/requests/keys.ts';
 import { ModelAudit } from '../checks/model-audit.ts';
 import { MixedVersions } from '../faults/mixed-versions.ts';
+import { impairDisk } from '../progress/minority-faults.ts';
 import { CLOCK_SKEWS_MS } from '../queue/ticks.ts';
 import { WorkerHost } from '../queue/worker-host.ts';
 import { type Deadline, Deadlines } from './deadlines.ts';
@@ -30,6 +32,14 @@ const PUSH_ORDER = 'jobs with one runAt start in push order';
 
 const OUTAGES = ['full stop', 'quorum loss', 'partition', 'freeze', 'failover', 'clock jump'] as const;
 type Outage = (typeof OUTAGES)[number];
+
+const STEPS = [
+  'forward before a failover',
+  'forward before a full stop',
+  'back and forth between boots',
+] as const;
+const STEPS_MS = [1_800_000, 86_400_000] as const;
+const SLOW_SYNCS_MS = [300, 1_200] as const;
 
 const ROUNDS = 4;
 const OUTAGES_MS = [500, 1_800, 3_200, 3_200, 5_000, 9_000] as const;
@@ -52,6 +62,8 @@ export class OutageRun extends OperatorScenario {
   /** For each `runAt`, the position of the last job that has started. */
   readonly #lastStarted = new Map<string | undefined, number>();
   #checkedIndex = 0;
+  /** How far faulty monotonic clocks may have taken the log ahead of the time of day. */
+  #gainedMs = 0;
   #deadlineCount = 0;
 
   constructor(plan: ScenarioPlan) {
@@ -75,7 +87,7 @@ export class OutageRun extends OperatorScenario {
 
   protected override async play(): Promise<void> {
     await this.found();
-    await this.until(() => this.#versions.level >= LEVEL_0_4);
+    await this.until(() => this.#versions.level >= FEATURE_LEVELS.max);
     // Until an entry has told the time of day, a job with `runAt` is delayed by the clock of its producer.
     await this.#db.put('first', '');
     this.#startWorker();
@@ -85,6 +97,7 @@ export class OutageRun extends OperatorScenario {
     for (let round = 1; round <= ROUNDS; round += 1) {
       await this.#playRound(`r${round}`, this.draws.chance(50) ? minority : []);
     }
+    await this.#stepClocks();
     this.#model.check();
   }
 
@@ -110,7 +123,8 @@ export class OutageRun extends OperatorScenario {
     const servedAtMs = await this.#awaitService();
     if (this.draws.chance(50)) jumpClocks();
 
-    const mustCount = wrong.length === 0 && forMs - noticedAfterMs >= MIN_OUTAGE_MS + MARGIN_MS;
+    const areClocksTrusted = wrong.length === 0 && this.#gainedMs + MARGIN_MS < MIN_OUTAGE_MS;
+    const mustCount = areClocksTrusted && forMs - noticedAfterMs >= MIN_OUTAGE_MS + MARGIN_MS;
     await this.until(
       () => this.#deadlines.pendingCount === 0,
       async () => {
@@ -125,6 +139,58 @@ export class OutageRun extends OperatorScenario {
       await this.operator.pause((CLOCK_POLL_TIMEOUTS + 1) * this.#electionMs);
     }
     await this.settle();
+  }
+
+  /** Steps the clocks of a majority, which must make nothing due. Only `runAt` would follow them. */
+  async #stepClocks(): Promise<void> {
+    const { nodes, draws } = this;
+    const step = draws.pick(STEPS);
+    const stepMs = draws.pick(STEPS_MS);
+    const spared = draws.chance(50) ? draws.pick(nodes) : undefined;
+    const setErrors = (errorMs: number): void => {
+      for (const node of nodes) if (node !== spared) node.setTimeOfDayError(errorMs);
+    };
+    const reboot = async (errorMs: number): Promise<void> => {
+      this.#begin('full stop', 0, []);
+      setErrors(errorMs);
+      await this.operator.pause(draws.pick(OUTAGES_MS));
+      // A correct clock in the first majority would widen the bounds, and so hide the step.
+      for (const node of nodes) if (node !== spared) node.start();
+      await this.#awaitService();
+      spared?.start();
+    };
+    await this.#setTtlsAndDelays('stepped');
+    const syncMs = draws.chance(50) ? draws.pick(SLOW_SYNCS_MS) : 0;
+    const slowDown = () =>
+      syncMs === 0 ? [] : nodes.map((node) => impairDisk(node, { syncMs: { minMs: syncMs, maxMs: syncMs } }));
+    let repairs: readonly (() => void)[];
+    switch (step) {
+      case 'forward before a failover': {
+        repairs = slowDown();
+        const leader = nodes.find(({ isLeader }) => isLeader);
+        setErrors(stepMs);
+        await this.operator.pause(draws.pick([0, 0, 1_000]));
+        if (draws.chance(50)) leader?.crash('kill');
+        else leader?.transferLeadership(draws.pick(nodes.filter((node) => node !== leader)).id);
+        break;
+      }
+      case 'forward before a full stop':
+        repairs = slowDown();
+        setErrors(stepMs);
+        await this.operator.pause((CLOCK_POLL_TIMEOUTS + 1) * this.#electionMs + 2 * syncMs);
+        await reboot(stepMs);
+        break;
+      case 'back and forth between boots':
+        await reboot(-stepMs);
+        await this.#setTtlsAndDelays('behind');
+        repairs = slowDown();
+        if (draws.chance(50)) await reboot(-stepMs / 2);
+        await reboot(0);
+    }
+    await this.until(() => this.#deadlines.pendingCount === 0);
+    for (const repair of repairs) repair();
+    this.count(`clocks stepped ${step}`);
+    if (syncMs > 0) this.count('clocks stepped on slow disks');
   }
 
   get #electionMs(): number {
@@ -160,7 +226,9 @@ export class OutageRun extends OperatorScenario {
           const aheadMs = this.draws.pick([5_000, 3_600_000]);
           node.jumpClock(aheadMs);
           // Only a correct time of day can show the leader the difference (LEASE-6).
-          this.#deadlines.allowGain(wrong.includes(node) ? aheadMs : this.#electionMs);
+          const gainMs = wrong.includes(node) ? aheadMs : this.#electionMs;
+          this.#deadlines.allowGain(gainMs);
+          this.#gainedMs += gainMs;
         }
         return forMs;
     }
@@ -179,21 +247,23 @@ export class OutageRun extends OperatorScenario {
     return this.kernel.now();
   }
 
-  async #setDeadlines(name: string): Promise<void> {
-    const db = this.#db;
-    const parked = db.queue('parked');
+  async #setTtlsAndDelays(name: string): Promise<void> {
     for (const forMs of DURATIONS_MS) {
       const key = `${name}/${forMs}`;
-      await this.#track('ttl', forMs, () => db.put(key, '', { ttlMs: forMs }).then(() => key));
+      await this.#track('ttl', forMs, () => this.#db.put(key, '', { ttlMs: forMs }).then(() => key));
       await this.#track('delay', forMs, async () => {
-        const { id } = await parked.push('', { delayMs: forMs });
+        const { id } = await this.#db.queue('parked').push('', { delayMs: forMs });
         return delayedKeyOf('parked', id);
       });
     }
+  }
+
+  async #setDeadlines(name: string): Promise<void> {
+    await this.#setTtlsAndDelays(name);
     await this.#pushForOneTime(name, this.draws.pick([150, ...DURATIONS_MS]));
     const forMs = this.draws.pick(DURATIONS_MS.slice(1, 3));
     await this.#track('dedupId', forMs, async () => {
-      await parked.push('', { dedupId: name, dedupMs: forMs });
+      await this.#db.queue('parked').push('', { dedupId: name, dedupMs: forMs });
       return `~queue/parked#dedup/${name}`;
     });
     await this.#track('lease', forMs, async () => {

@@ -4,6 +4,7 @@ import type { LogWrite } from '../../../../../src/raft/contract/io.ts';
 import { ClusterClock } from '../../../../../src/server/loop/leader/cluster-clock.ts';
 import { OutageTracker } from '../../../../../src/server/loop/leader/outage-tracker.ts';
 import { decodeEnvelope } from '../../../../../src/wire/log/envelope.ts';
+import { put } from '../../../kv/store.ts';
 import { DEFAULT_STEPS_PER_TURN, HEARTBEAT_MS, increment, LoopFixture, write } from '../loop-fixture.ts';
 
 /** Returns the stamp of the newest entry that was sent to the others. */
@@ -63,7 +64,10 @@ describe.each([
    * Returns when the lease expires. Writes complete when `isSyncDue` is true, and a busy client writes all
    * the time.
    */
-  function expiresAfterMs(isSyncDue: (elapsedMs: number) => boolean, load: 'busy' | 'idle'): number {
+  function expiresAfterMs(
+    isSyncDue: (elapsedMs: number) => boolean,
+    load: 'busy' | 'idle' | 'idle with a TTL',
+  ): number {
     const fixture = new LoopFixture(voters, { stepsPerTurn: DEFAULT_STEPS_PER_TURN });
     const acknowledge = (now: number): void => {
       if (voters.length > 1) fixture.acknowledge(fixture.lastSent, now);
@@ -71,6 +75,8 @@ describe.each([
     if (voters.length > 1) fixture.becomeLeader(START_MS);
     fixture.settle(START_MS);
     fixture.receiveFromClient(write(1, { type: 'leaseGrant', id: 1n, ttlMs: 10_000 }), START_MS);
+    if (load === 'idle with a TTL')
+      fixture.receiveFromClient(write(2, { ...put('k', ''), ttlMs: 3_600_000 }), START_MS);
     fixture.settle(START_MS);
     acknowledge(START_MS);
     fixture.settle(START_MS);
@@ -78,6 +84,8 @@ describe.each([
     for (let elapsedMs = HEARTBEAT_MS; elapsedMs < 100_000; elapsedMs += HEARTBEAT_MS) {
       const now = START_MS + elapsedMs;
       if (load === 'busy') fixture.receiveFromClient(increment(elapsedMs, 60_000), now);
+      if (load === 'idle with a TTL' && elapsedMs === HEARTBEAT_MS)
+        fixture.receiveFromClient(increment(3, 60_000), now);
       const done = isSyncDue(elapsedMs) ? pending.shift() : undefined;
       if (done !== undefined) fixture.loop.step({ type: 'persisted', through: done.seq }, now);
       fixture.loop.turn(now);
@@ -106,6 +114,14 @@ describe.each([
   test('expires on time on an idle cluster, however slow the disk is', () => {
     expect(expiresAfterMs((elapsedMs) => elapsedMs % 2_400 === 0, 'idle')).toBe(12_000);
   });
+
+  test.each([1_200, 2_400])(
+    'expires on time beside a key with a TTL, after a write and with syncs of %i ms',
+    (syncMs) => {
+      const afterMs = expiresAfterMs((elapsedMs) => elapsedMs % syncMs === 0, 'idle with a TTL');
+      expect(afterMs).toBeLessThanOrEqual(10_000 + 2 * syncMs);
+    },
+  );
 
   // Guarantees: LEASE-2
   test('loses only one election timeout to a sync that hangs for 11 s', () => {
