@@ -5,7 +5,7 @@
 #
 # The console is at http://127.0.0.1:7400/. cluster/README.md says how programs connect.
 x-node: &node # n1 builds the image for all nodes.
-  image: quorate:0.4.0
+  image: quorate:0.5.0
   pull_policy: never
   restart: unless-stopped
 

@@ -1,4 +1,4 @@
-# One node in a container. In a clone: docker build -f cluster/Dockerfile -t quorate:0.4.0 .
+# One node in a container. In a clone: docker build -f cluster/Dockerfile -t quorate:0.5.0 .
 # The context may also be a built package: package.json, dist, cluster and the production node_modules. The base image
 # then needs only node, and the build no network.
 ARG BASE_IMAGE=node:26-bookworm-slim
@@ -30,7 +30,7 @@ ENV QUORATE_DATA=/data QUORATE_CLIENT=0.0.0.0:7400 QUORATE_PEER=0.0.0.0:7401
 EXPOSE 7400 7401
 
 # The name by which error hints refer to this image. If you tag it differently, set this argument too.
-ARG IMAGE_NAME=quorate:0.4.0
+ARG IMAGE_NAME=quorate:0.5.0
 ENV QUORATE_OWN_IMAGE=${IMAGE_NAME}
 
 # Alive, not ready: a node without a majority must not be restarted for it. /readyz is for load balancers.

@@ -6,7 +6,7 @@
 # Without -p, these containers would replace those of cluster/compose.yaml, which have the same project name.
 # The console is at http://127.0.0.1:7400/. cluster/README.md says how programs connect.
 x-node: &node # n1 builds the image for all nodes.
-  image: quorate:0.4.0
+  image: quorate:0.5.0
   pull_policy: never
   restart: unless-stopped
 

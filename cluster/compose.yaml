@@ -1,7 +1,7 @@
 # Three nodes with TLS, as the model for production. README.md beside this file says how to start and
 # reach the nodes.
 x-node: &node
-  image: quorate:0.4.0
+  image: quorate:0.5.0
   restart: unless-stopped
   # A node transfers leadership and answers open requests, which takes far less.
   stop_grace_period: 30s
@@ -33,13 +33,13 @@ services:
   # Makes the certificates, and renews them at each `up`. The nodes read them again by themselves.
   # Only this service has the CA's key. Every other service gets a volume with its own directory.
   certs:
-    image: quorate:0.4.0
+    image: quorate:0.5.0
     command: [certs, --dir, /ca, --clients, "client,root", --peers, *peers]
     volumes: [ca:/ca, n1-certs:/ca/n1, n2-certs:/ca/n2, n3-certs:/ca/n3, root-certs:/ca/root]
 
   # `docker-compose run --rm quorate status`. A person runs `init` in this way, once: no service may repeat it.
   quorate:
-    image: quorate:0.4.0
+    image: quorate:0.5.0
     profiles: [commands]
     environment: { QUORATE_ENDPOINTS: "n1:7400,n2:7400,n3:7400", QUORATE_TLS: /certs }
     volumes: [root-certs:/certs:ro]

@@ -30,7 +30,7 @@ export function blocksOf(page: string): readonly Block[] {
 function readPage(page: string): string {
   const text = readText(page);
   if (page !== 'docs/operate/upgrades.md') return text;
-  return text.replaceAll(/0\.([34])\.0/gu, (_, minor) => (minor === '3' ? OLD_VERSION : NEW_VERSION));
+  return text.replaceAll(/0\.([45])\.0/gu, (_, minor) => (minor === '4' ? OLD_VERSION : NEW_VERSION));
 }
 
 /** Returns the code of the blocks in one language below a heading. Throws if there is none. */
