@@ -14,7 +14,7 @@ import { contentsOf } from '../../support/store-contents.ts';
 import { ArchiveJob } from '../../support/versions/archive-job.ts';
 import { agreedState, reportOf, untilLevel } from '../../support/versions/cluster-report.ts';
 import {
-  PREVIOUS_RELEASE,
+  FIRST_RELEASE,
   provideEarlierBuild,
   runQuorate,
   THIS_BUILD,
@@ -151,17 +151,17 @@ describe.each(['format-8', 'format-9'] as const)('a cluster of %s', (version) =>
   });
 
   test('rejects a node of 0.3.0, with its directory or with an empty one', OLD_BUILD, async () => {
-    const previous = await provideEarlierBuild(PREVIOUS_RELEASE);
+    const first = await provideEarlierBuild(FIRST_RELEASE);
     const recording = new Recording(version);
     await using cluster = await recording.planCluster();
     await cluster.startAll();
     const n3 = cluster.node('n3');
     await n3.stop();
     const before = await fingerprint(n3.dataDir);
-    await expectToRefuse(n3, previous);
+    await expectToRefuse(n3, first);
     expect(await fingerprint(n3.dataDir)).toEqual(before);
     await rm(n3.dataDir, { recursive: true });
-    await expectToRefuse(n3, previous);
+    await expectToRefuse(n3, first);
     const db = await cluster.connect();
     expect(await contentsOf(db)).toEqual(await recording.contents());
   });

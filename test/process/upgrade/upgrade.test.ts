@@ -1,6 +1,6 @@
 /**
- * Follows docs/operate/upgrades.md from 0.3.0 to this version. test/deploy/systemd-upgrade.test.ts runs its
- * commands for systemd.
+ * Follows docs/operate/upgrades.md from 0.4.0 to this version. test/deploy/systemd-upgrade.test.ts runs its
+ * commands for systemd. The tests with 0.3.0 cover feature level 0.3, which this version still supports.
  * @module-tag long
  * @module-tag earlier-builds
  */
@@ -17,6 +17,7 @@ import { ArchiveJob } from '../../support/versions/archive-job.ts';
 import { agreedState, untilLevel } from '../../support/versions/cluster-report.ts';
 import {
   type Checkout,
+  FIRST_RELEASE,
   PREVIOUS_RELEASE,
   provideEarlierBuild,
   runQuorate,
@@ -31,7 +32,11 @@ import { restoredEntries } from './recording.ts';
 
 vi.setConfig({ testTimeout: 600_000, hookTimeout: 300_000 });
 
-const OLD_LEVEL = '0.3';
+const OLD_LEVEL = '0.4';
+const RELEASES = [
+  { version: FIRST_RELEASE, level: '0.3' },
+  { version: PREVIOUS_RELEASE, level: OLD_LEVEL },
+] as const;
 /** In seconds. A leader raises the level when all members have supported it for ten. */
 const LONGER_THAN_A_RAISE = 13;
 
@@ -44,10 +49,11 @@ beforeAll(async () => {
 test('no call of either SDK fails while two nodes are upgraded and rolled back, and then all are upgraded', async () => {
   await using cluster = await startCluster({ main: old.main });
   const { nodes, endpoints, backend } = cluster;
+  await untilLevel(nodes, OLD_LEVEL);
   const n1 = cluster.node('n1');
   const others = nodes.filter((node) => node !== n1);
   const archive = path.join(backend.dir, 'archive');
-  await using oldDb = await connectOldSdk(cluster);
+  await using oldDb = await connectSdkOf(old, cluster);
   const load = new ApplicationLoad(oldDb, 'old');
   const loads = [load, new ApplicationLoad(await cluster.connect(), 'new')];
   await load.runFor(2);
@@ -92,7 +98,8 @@ test('no call of either SDK fails while two nodes are upgraded and rolled back, 
 
 // Guarantees: QUEUE-16
 test('a queue can be paused from level 0.4 on, and a worker of 0.3 obeys that through a failover', async () => {
-  await using cluster = await startCluster({ main: old.main });
+  const first = await provideEarlierBuild(FIRST_RELEASE);
+  await using cluster = await startCluster({ main: first.main });
   const db = await cluster.connect();
   const queue = db.queue('payments');
   for (const node of cluster.nodes.slice(1)) await replace(cluster, node, THIS_BUILD);
@@ -104,7 +111,7 @@ test('a queue can be paused from level 0.4 on, and a worker of 0.3 obeys that th
   await queue.pause();
   await queue.schedule('yearly', { cron: '@yearly' }, 'report');
   await queue.runSchedule('yearly');
-  await using oldDb = await connectOldSdk(cluster);
+  await using oldDb = await connectSdkOf(first, cluster);
   const stop = new AbortController();
   const attempts: number[] = [];
   const working = oldDb.queue('payments').work((job) => attempts.push(job.attempt), { signal: stop.signal });
@@ -124,40 +131,50 @@ test('a queue can be paused from level 0.4 on, and a worker of 0.3 obeys that th
   expect(await Array.fromAsync(queue.schedules())).toMatchObject([{ lastRun: { status: 'done' } }]);
 });
 
-test('an archive restores to points before and after the change of level', async () => {
-  await using cluster = await startWorkloadCluster(old);
-  const archive = path.join(cluster.backend.dir, 'archive');
-  await using oldJob = await ArchiveJob.start(old, archive, cluster.endpoints);
-  const beforeRaise = await runWorkload(cluster, old);
-  await oldJob.stop();
-  await using newJob = await ArchiveJob.start(THIS_BUILD, archive, cluster.endpoints);
-  for (const node of cluster.nodes) await replace(cluster, node, THIS_BUILD);
-  await untilLevel(cluster.nodes, LEVEL);
+test.each(RELEASES)(
+  'an archive restores to points before and after the change from level $level',
+  async ({ version, level }) => {
+    const build = await provideEarlierBuild(version);
+    await using cluster = await startWorkloadCluster(build);
+    await untilLevel(cluster.nodes, level);
+    const archive = path.join(cluster.backend.dir, 'archive');
+    await using oldJob = await ArchiveJob.start(build, archive, cluster.endpoints);
+    const beforeRaise = await runWorkload(cluster, build);
+    await oldJob.stop();
+    await using newJob = await ArchiveJob.start(THIS_BUILD, archive, cluster.endpoints);
+    for (const node of cluster.nodes) await replace(cluster, node, THIS_BUILD);
+    await untilLevel(cluster.nodes, LEVEL);
 
-  const db = await cluster.connect();
-  const afterRaise = await withWire(cluster.node('n1'), async (wire) => {
-    const queue = new ScriptedQueue(db, wire, 'later');
-    await shareJobs(queue);
-    return await markRestorePoint(db);
-  });
-  await db.put('text', 'after the last restore point');
-  await newJob.stop();
-  await expectOneRange(archive);
-  for (const { revision, entries } of [beforeRaise, afterRaise]) {
-    expect(await restoredEntries(archive, '--revision', String(revision))).toEqual(entries);
-  }
-});
+    const db = await cluster.connect();
+    const afterRaise = await withWire(cluster.node('n1'), async (wire) => {
+      const queue = new ScriptedQueue(db, wire, 'later');
+      await shareJobs(queue);
+      return await markRestorePoint(db);
+    });
+    await db.put('text', 'after the last restore point');
+    await newJob.stop();
+    await expectOneRange(archive);
+    for (const { revision, entries } of [beforeRaise, afterRaise]) {
+      expect(await restoredEntries(archive, '--revision', String(revision))).toEqual(entries);
+    }
+  },
+);
 
-test('the SDK of this version runs jobs, `runAt`, schedules and TTLs on a cluster of 0.3.0', async () => {
-  await using cluster = await startCluster({ main: old.main });
-  const load = new ApplicationLoad(await cluster.connect(), 'new');
-  await load.runFor(3);
-  await ApplicationLoad.finish([load]);
-  expect(await agreedState(cluster.nodes)).toMatchObject({ level: OLD_LEVEL });
-});
+test.each(RELEASES)(
+  'the SDK of this version runs jobs, `runAt`, schedules and TTLs on a cluster of $level',
+  async ({ version, level }) => {
+    const { main } = await provideEarlierBuild(version);
+    await using cluster = await startCluster({ main });
+    const load = new ApplicationLoad(await cluster.connect(), 'new');
+    await load.runFor(3);
+    await ApplicationLoad.finish([load]);
+    expect(await agreedState(cluster.nodes)).toMatchObject({ level });
+  },
+);
 
 test('0.3.0 starts with a preallocated write-ahead log whose last record is torn', async () => {
-  await using cluster = await startCluster({ main: old.main });
+  const { main } = await provideEarlierBuild(FIRST_RELEASE);
+  await using cluster = await startCluster({ main });
   const db = await cluster.connect();
   const node = cluster.node('n2');
   await replace(cluster, node, THIS_BUILD);
@@ -172,43 +189,45 @@ test('0.3.0 starts with a preallocated write-ahead log whose last record is torn
   wal.copy(wal, end, offset, end - 20);
   await writeFile(await newestWal(path.join(node.dataDir, 'log')), wal);
 
-  node.use(old.main);
+  node.use(main);
   await node.start();
   await agreedState(cluster.nodes);
   expect(await readFile(path.join(node.dataDir, 'quorate.identity'))).toEqual(identity);
   expect(node.log.join('\n')).not.toMatch(/CORRUPT|REPAIRING/u);
 });
 
-test('the SDKs of both versions share locks, elections and semaphores on a cluster of 0.3.0', async () => {
-  await using cluster = await startCluster({ main: old.main });
-  const db = await cluster.connect();
-  await using oldDb = await connectOldSdk(cluster);
-  const resources = [
-    { permits: 1, acquire: (client: Database) => client.lock('a') },
-    { permits: 1, acquire: (client: Database) => client.election('a').campaign('') },
-    { permits: 2, acquire: (client: Database) => client.semaphore('a', 2).acquire() },
-  ];
-  for (const { permits, acquire } of resources) {
-    let holderCount = 0;
-    const contend = async (client: Database): Promise<void> => {
-      for (let turn = 0; turn < 20; turn += 1) {
-        await using held = await acquire(client);
-        holderCount += 1;
-        expect(holderCount).toBeLessThanOrEqual(permits);
-        await client.increment('turns', 1, { fence: held });
-        holderCount -= 1;
-      }
-    };
-    await Promise.all([db, db, oldDb, oldDb].map(contend));
-  }
-  expect(await db.leases.limit()).toMatchObject({ leaseCount: 0 });
-  expect(await agreedState(cluster.nodes)).toMatchObject({ level: OLD_LEVEL });
-});
+test.each(RELEASES)(
+  'the SDKs of both versions share locks, elections and semaphores on a cluster of $level',
+  async ({ version, level }) => {
+    const build = await provideEarlierBuild(version);
+    await using cluster = await startCluster({ main: build.main });
+    const db = await cluster.connect();
+    await using oldDb = await connectSdkOf(build, cluster);
+    const resources = [
+      { permits: 1, acquire: (client: Database) => client.lock('a') },
+      { permits: 1, acquire: (client: Database) => client.election('a').campaign('') },
+      { permits: 2, acquire: (client: Database) => client.semaphore('a', 2).acquire() },
+    ];
+    for (const { permits, acquire } of resources) {
+      let holderCount = 0;
+      const contend = async (client: Database): Promise<void> => {
+        for (let turn = 0; turn < 20; turn += 1) {
+          await using held = await acquire(client);
+          holderCount += 1;
+          expect(holderCount).toBeLessThanOrEqual(permits);
+          await client.increment('turns', 1, { fence: held });
+          holderCount -= 1;
+        }
+      };
+      await Promise.all([db, db, oldDb, oldDb].map(contend));
+    }
+    expect(await db.leases.limit()).toMatchObject({ leaseCount: 0 });
+    expect(await agreedState(cluster.nodes)).toMatchObject({ level });
+  },
+);
 
-async function connectOldSdk({ endpoints }: Cluster): Promise<Database> {
-  const sdk: { readonly connect: typeof connectSdk } = await import(
-    path.join(old.dir, 'dist/client/index.js')
-  );
+async function connectSdkOf({ dir }: Checkout, { endpoints }: Cluster): Promise<Database> {
+  const sdk: { readonly connect: typeof connectSdk } = await import(path.join(dir, 'dist/client/index.js'));
   return await sdk.connect(endpoints);
 }
 

@@ -9,17 +9,21 @@ import { unpack } from './recordings.ts';
 
 const ROOT = path.resolve(import.meta.dirname, '../../..');
 
-/** The commit that stands for each earlier format of data directories, by the name of its recording. */
+/** The commit that stands for each earlier directory format or feature level, by the name of its recording. */
 export const EARLIER_COMMITS = {
   'format-8': '7cdec40c3b3d792452ce94766f3d39019de60ba5',
   'format-9': '3259ba95812ef2e7dcfe3450ab6fd9a6d56e6ba9',
   'format-10': '183d1040e14279b6fda3af3d74b0540843e9a474',
+  '0.4': '33f774c638c5432e6eba5518a3bb87f73ec9e206',
 } as const;
 
 export type EarlierVersion = keyof typeof EARLIER_COMMITS;
 
-/** Quorate 0.3.0, from which a rolling upgrade leads to this version. */
-export const PREVIOUS_RELEASE = 'format-10';
+/** Quorate 0.3.0, which has the lowest feature level that this version supports. */
+export const FIRST_RELEASE = 'format-10';
+
+/** Quorate 0.4.0, from which a rolling upgrade leads to this version. */
+export const PREVIOUS_RELEASE = '0.4';
 
 /** A checkout of this repository that has been built. */
 export interface Checkout {
