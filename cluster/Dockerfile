@@ -1,6 +1,7 @@
 # One node in a container. In a clone: docker build -f cluster/Dockerfile -t quorate:0.5.0 .
 # The context may also be a built package: package.json, dist, cluster and the production node_modules. The base image
 # then needs only node, and the build no network.
+# Quorate requires Node.js 26.14 or later. If your copy of the base image is older, build with --pull.
 ARG BASE_IMAGE=node:26-bookworm-slim
 FROM ${BASE_IMAGE}
 

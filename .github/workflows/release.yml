@@ -27,7 +27,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v7
         with:
-          node-version: 26
+          node-version: ^26.14
       - uses: azure/setup-helm@v5
       # This also checks that the names on npm are ours. Every job that publishes waits for it.
       - id: tag
@@ -120,7 +120,7 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v7
         with:
-          node-version: 26
+          node-version: ^26.14
       - uses: actions/download-artifact@v8
         with:
           name: release

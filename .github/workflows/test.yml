@@ -45,7 +45,7 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v7
         with:
-          node-version: 26
+          node-version: ^26.14
       - id: tests
         run: npm ci --ignore-scripts && npm test
         timeout-minutes: 30

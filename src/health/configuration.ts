@@ -3,7 +3,7 @@
  */
 
 import { formatDuration } from '../base/format.ts';
-import { isNodejsTooOld, MIN_NODEJS_MAJOR } from '../base/nodejs-version.ts';
+import { isNodejsTooOld, MIN_NODEJS_VERSION } from '../base/nodejs-version.ts';
 import { shellQuote } from '../base/printable.ts';
 import { isLoopback } from '../wire/names/networks.ts';
 import type { Finding } from './finding-causes.ts';
@@ -121,10 +121,11 @@ const END_OF_LIFE: Readonly<Record<string, string>> = { 26: '2029-04-30' };
  */
 export function checkNodejsVersion({ responding }: HealthCheckInput): readonly Finding[] {
   const by = groupNodesBy(responding, ({ status: { nodejs, wallClock } }) => {
-    const [major = ''] = nodejs?.split('.') ?? [];
-    if (isNodejsTooOld(major)) {
-      return `Node.js ${major} is too old for this version of Quorate: install Node.js ${MIN_NODEJS_MAJOR} before the upgrade`;
+    if (nodejs === null) return undefined;
+    if (isNodejsTooOld(nodejs)) {
+      return `Node.js ${nodejs} is too old for this version of Quorate: install Node.js ${MIN_NODEJS_VERSION} or later before the upgrade`;
     }
+    const [major = ''] = nodejs.split('.');
     const end = END_OF_LIFE[major];
     return end !== undefined && (wallClock?.nowMs ?? 0) > Date.parse(`${end}T23:59:59Z`)
       ? `Node.js ${major} reached end of life on ${end}: install a current LTS release`
@@ -144,7 +145,7 @@ export function checkNodejsHooks({ responding }: HealthCheckInput): readonly Fin
     ([broken, nodes]) => ({
       cause: 'nodejs-unsupported',
       nodes,
-      what: `the Node.js version on ${nodes.join(', ')} does not support ${broken}: upgrade Quorate, or use an earlier release of Node.js ${MIN_NODEJS_MAJOR}`,
+      what: `the Node.js version on ${nodes.join(', ')} does not support ${broken}: upgrade Quorate, or use an earlier release of Node.js, but at least ${MIN_NODEJS_VERSION}`,
       command: null,
     }),
   );

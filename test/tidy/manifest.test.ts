@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 
-import { MIN_NODEJS_MAJOR } from '../../src/base/nodejs-version.ts';
+import { MIN_NODEJS_VERSION } from '../../src/base/nodejs-version.ts';
 import { boundLockEntries, ENTRY_POINTS, loosePins, missingBuilds, record } from './manifest.ts';
 import { readText, textFiles } from './repository.ts';
 
@@ -51,8 +51,8 @@ test('the public surface is exactly the entry points that were decided', () => {
 test('the package says what it needs', () => {
   expect(manifest['type']).toBe('module');
   expect(manifest['license']).toBe('Apache-2.0');
-  expect(record(manifest['engines'])['node']).toBe(`>=${MIN_NODEJS_MAJOR}`);
-  expect(manifest['devEngines']).toEqual({ runtime: { name: 'node', version: `>=${MIN_NODEJS_MAJOR}` } });
+  expect(record(manifest['engines'])['node']).toBe(`>=${MIN_NODEJS_VERSION}`);
+  expect(manifest['devEngines']).toEqual({ runtime: { name: 'node', version: `>=${MIN_NODEJS_VERSION}` } });
   expect(record(manifest['bin'])).toEqual({ quorate: 'dist/bin/quorate.js' });
 });
 

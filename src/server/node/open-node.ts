@@ -1,3 +1,4 @@
+import { MIN_NODEJS_VERSION } from '../../base/nodejs-version.ts';
 import { systemClock } from '../../base/system-clock.ts';
 import { recordNodeStart } from '../../storage/index.ts';
 import { findBrokenHooks } from '../../transport/index.ts';
@@ -78,7 +79,7 @@ async function checkHooks(log: Logger): Promise<readonly string[]> {
     if (broken.length > 0) {
       log.warn(
         { nodejs: process.versions.node, broken: broken.join(', ') },
-        'some Node.js hooks do not work in this version: upgrade Quorate, or use an earlier release of Node.js 26',
+        `some Node.js hooks do not work in this version: upgrade Quorate, or use an earlier release of Node.js, but at least ${MIN_NODEJS_VERSION}`,
       );
     }
     return broken;

@@ -1,4 +1,4 @@
-/** A module that is loaded first makes Node.js report an older version, and removes a newer function. */
+/** A module that is loaded first makes Node.js report an older version, and removes newer functions. */
 import { spawnSync } from 'node:child_process';
 import { mkdtempDisposableSync, readdirSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -9,8 +9,8 @@ import { expect, test } from 'vitest';
 import { ROOT, readText } from '../../tidy/repository.ts';
 import { MAIN } from './cli-process.ts';
 
-const AS_VERSION_25 = `data:text/javascript,Object.defineProperty(process.versions, 'node', { value: '25.9.0' }); delete Error.isError`;
-const MESSAGE = 'Quorate requires Node.js 26 or later, but this is Node.js 25.9.0';
+const AS_OLD_VERSION = `data:text/javascript,Object.defineProperty(process.versions, 'node', { value: '26.9.0' }); delete Error.isError; delete process.getBuiltinModule('zlib').crc32c`;
+const MESSAGE = 'Quorate requires Node.js 26.14 or later, but this is Node.js 26.9.0';
 
 /** Runs Node.js in an empty directory, and returns its result with the files that it has created. */
 function runOnOldNodejs(...args: readonly string[]) {
@@ -18,7 +18,7 @@ function runOnOldNodejs(...args: readonly string[]) {
   const options = { cwd: dir.path, encoding: 'utf8', timeout: 20_000 } as const;
   const { status, stdout, stderr } = spawnSync(
     process.execPath,
-    ['--import', AS_VERSION_25, ...args],
+    ['--import', AS_OLD_VERSION, ...args],
     options,
   );
   return { status, stdout, stderr, files: readdirSync(dir.path) };

@@ -443,15 +443,15 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
     ['an unfinished upgrade', { n3: { version: '1.10.0' } }, ['version-skew n1 n2'], {}],
     [
       'a Node.js that is too old for the upgrade',
-      { n1: { nodejs: '24.11.0' }, n2: { nodejs: '26.0.0' }, n3: { nodejs: '25.1.0' } },
+      { n1: { nodejs: '24.15.0' }, n2: { nodejs: '26.14.0' }, n3: { nodejs: '26.13.1' } },
       ['nodejs-outdated n1', 'nodejs-outdated n3'],
-      { n1: { nodejs: '26.0.0' }, n2: { nodejs: '100.0.0' } },
+      { n1: { nodejs: '26.14.0' }, n2: { nodejs: '100.0.0' } },
     ],
     [
       'a Node.js without security fixes',
-      merged({ n1: { nodejs: '26.0.0' }, n2: { nodejs: '30.0.0' }, n3: {} }, on('2029-05-01')),
+      merged({ n1: { nodejs: '26.14.0' }, n2: { nodejs: '30.0.0' }, n3: {} }, on('2029-05-01')),
       ['nodejs-outdated n1'],
-      merged({ n1: { nodejs: '26.0.0' }, n2: { nodejs: '30.0.0' }, n3: {} }, on('2029-04-30')),
+      merged({ n1: { nodejs: '26.14.0' }, n2: { nodejs: '30.0.0' }, n3: {} }, on('2029-04-30')),
     ],
     [
       'a hook into Node.js that does not work',
