@@ -41,7 +41,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   'src/wire':                       { uses: 'ops', types: 'kv raft', packages: '@exodus/bytes/* ipaddr.js msgpackr/*' },
 
   // The node.
-  'src/storage':                    { uses: `wire ${HOST}`, types: 'kv raft', packages: 'node:* crc-32* hysnappy level valibot' },
+  'src/storage':                    { uses: `wire ${HOST}`, types: 'kv raft', packages: 'node:* hysnappy level valibot' },
   'src/transport':                  { uses: `wire ${HOST}`, types: 'kv raft', packages: 'node:* ws' },
   'src/api':                        { uses: `wire ${ASYNC}`, types: 'kv' },
   'src/etcd':                       { uses: `api wire ${HOST}`, types: 'kv transport', packages: 'node:* protobufjs/*' },

@@ -1,5 +1,10 @@
-// `zlib.crc32c` would require Node.js 26.14.
-import crc32c from 'crc-32/crc32c.js';
+// A named import would fail to load on a Node.js without `crc32c`, before the check of its version.
+import zlib from 'node:zlib';
+
+/** @types/node lacks this function. */
+declare module 'node:zlib' {
+  function crc32c(data: Uint8Array): number;
+}
 
 const MASK_DELTA = 0xa282ead8;
 
@@ -8,6 +13,6 @@ const MASK_DELTA = 0xa282ead8;
  * because a CRC is weak over data that itself contains CRCs.
  */
 export function maskedCrc(bytes: Uint8Array): number {
-  const crc = crc32c.buf(bytes);
+  const crc = zlib.crc32c(bytes);
   return (((crc >>> 15) | (crc << 17)) + MASK_DELTA) >>> 0;
 }
