@@ -48,7 +48,7 @@ export const LOCKS: readonly Mutant[] = [
   {
     name: 'locks-write-follows-colliding-grant',
     effect: "A write that is in flight behind a grant with a taken ID uses another client's lease.",
-    file: 'src/kv/state/rules.ts',
+    file: 'src/kv/earlier-rules/level-0.4.ts',
     find: 'followsCollidingGrant: false,',
     replace: 'followsCollidingGrant: true,',
     detector: FIRST_WRITE_TEST,

@@ -6,7 +6,7 @@ import { ONE_PAGE } from '../../invariants/service/records.ts';
 import { MAX_SKEW_MS, maxSkewGainMs } from '../../model/time-of-day.ts';
 import { getQuery } from '../../workload/requests/keys.ts';
 
-// Guarantees: TTL-2
+// Guarantees: TTL-2, TTL-8
 const KEY_NOT_EARLY = 'a key never expires early';
 // Guarantees: QUEUE-8
 const JOB_NOT_EARLY = 'a job never starts early';

@@ -160,6 +160,8 @@ export class OutageRun extends OperatorScenario {
       spared?.start();
     };
     await this.#setTtlsAndDelays('stepped');
+    // The expiry of the short ones would write the step to the log.
+    await this.operator.pause(DURATIONS_MS[1] + MARGIN_MS);
     const syncMs = draws.chance(50) ? draws.pick(SLOW_SYNCS_MS) : 0;
     const slowDown = () =>
       syncMs === 0 ? [] : nodes.map((node) => impairDisk(node, { syncMs: { minMs: syncMs, maxMs: syncMs } }));
