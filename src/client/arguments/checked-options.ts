@@ -34,7 +34,7 @@ import type {
   TtlOptions,
 } from './options.ts';
 
-const CALL_OPTIONS = ['timeoutMs', 'signal'] as const;
+export const CALL_OPTIONS = ['timeoutMs', 'signal'] as const;
 const READ_OPTIONS = [...CALL_OPTIONS, 'level', 'maxStalenessMs', 'minRevision', 'atRevision'] as const;
 
 /** The names of the options that both `db.put` and a put inside a transaction accept. */
@@ -57,46 +57,37 @@ export const SCHEDULE_OPTIONS = [...RETRY_OPTIONS, 'type'] as const;
 export const JOB_OPTIONS = [...SCHEDULE_OPTIONS, 'delayMs', 'runAt', 'dedupId', 'dedupMs'] as const;
 
 const OPTION_NAMES = {
-  call: new Set<string>(CALL_OPTIONS),
-  read: new Set<string>(READ_OPTIONS),
-  scan: new Set<string>([...READ_OPTIONS, ...REVISION_BOUNDS, 'after', 'limit', 'reverse', 'keysOnly']),
-  count: new Set<string>([...READ_OPTIONS, ...REVISION_BOUNDS]),
-  put: new Set<string>([...CALL_OPTIONS, ...PUT_OPTIONS]),
-  increment: new Set<string>([...CALL_OPTIONS, 'fence', 'ttlMs']),
-  touch: new Set<string>([...CALL_OPTIONS, 'fence', 'ttlMs']),
-  grant: new Set<string>([...CALL_OPTIONS, 'ttlMs', 'id']),
-  delete: new Set<string>([...CALL_OPTIONS, ...DELETE_OPTIONS]),
-  history: new Set<string>([...CALL_OPTIONS, 'limit', 'maxRevision']),
-  list: new Set<string>([...CALL_OPTIONS, 'prefix', 'after', 'limit']),
-  listLocks: new Set<string>([...CALL_OPTIONS, 'prefix', 'after', 'limit', 'kind']),
-  forceRelease: new Set<string>([...CALL_OPTIONS, 'kind']),
-  revert: new Set<string>([...CALL_OPTIONS, 'ifRevision', 'fence']),
-  importKeys: new Set<string>([
-    ...CALL_OPTIONS,
-    'prune',
-    'allowEmpty',
-    'ifAbsent',
-    'dryRun',
-    'onProgress',
-    'fence',
-  ]),
-  hold: new Set<string>([...CALL_OPTIONS, 'ttlMs', 'label']),
-  keepRegistered: new Set<string>(['ttlMs', 'signal', 'onError']),
-  campaign: new Set<string>([...CALL_OPTIONS, 'ttlMs']),
-  queue: new Set<string>(RETRY_OPTIONS),
-  push: new Set<string>([...CALL_OPTIONS, ...JOB_OPTIONS, 'fence']),
-  schedule: new Set<string>([...CALL_OPTIONS, ...SCHEDULE_OPTIONS]),
-  fail: new Set<string>([...CALL_OPTIONS, 'retry']),
-  giveBack: new Set<string>([...CALL_OPTIONS, 'delayMs']),
-  jobBatches: new Set<string>([...CALL_OPTIONS, 'onProgress']),
-  purge: new Set<string>([...CALL_OPTIONS, 'onProgress', 'status']),
-  listJobs: new Set<string>([...CALL_OPTIONS, 'status', 'after']),
-  work: new Set<string>(['concurrency', 'signal', 'jobTimeoutMs', 'onError', 'ttlMs', 'label']),
-  watch: new Set<string>([...CALL_OPTIONS, 'from', 'filter', 'previous', 'progress']),
-  cache: new Set<string>([...CALL_OPTIONS, 'confirmMs', 'onError']),
-  changes: new Set<string>(['signal']),
-  transact: new Set<string>([...CALL_OPTIONS, 'maxAttempts', 'fence']),
-  connect: new Set<string>([
+  call: CALL_OPTIONS,
+  read: READ_OPTIONS,
+  scan: [...READ_OPTIONS, ...REVISION_BOUNDS, 'after', 'limit', 'reverse', 'keysOnly'],
+  count: [...READ_OPTIONS, ...REVISION_BOUNDS],
+  put: [...CALL_OPTIONS, ...PUT_OPTIONS],
+  increment: [...CALL_OPTIONS, 'fence', 'ttlMs'],
+  touch: [...CALL_OPTIONS, 'fence', 'ttlMs'],
+  grant: [...CALL_OPTIONS, 'ttlMs', 'id'],
+  delete: [...CALL_OPTIONS, ...DELETE_OPTIONS],
+  history: [...CALL_OPTIONS, 'limit', 'maxRevision'],
+  list: [...CALL_OPTIONS, 'prefix', 'after', 'limit'],
+  listLocks: [...CALL_OPTIONS, 'prefix', 'after', 'limit', 'kind'],
+  forceRelease: [...CALL_OPTIONS, 'kind'],
+  revert: [...CALL_OPTIONS, 'ifRevision', 'fence'],
+  hold: [...CALL_OPTIONS, 'ttlMs', 'label'],
+  keepRegistered: ['ttlMs', 'signal', 'onError'],
+  campaign: [...CALL_OPTIONS, 'ttlMs'],
+  queue: RETRY_OPTIONS,
+  push: [...CALL_OPTIONS, ...JOB_OPTIONS, 'fence'],
+  schedule: [...CALL_OPTIONS, ...SCHEDULE_OPTIONS],
+  fail: [...CALL_OPTIONS, 'retry'],
+  giveBack: [...CALL_OPTIONS, 'delayMs'],
+  jobBatches: [...CALL_OPTIONS, 'onProgress'],
+  purge: [...CALL_OPTIONS, 'onProgress', 'status'],
+  listJobs: [...CALL_OPTIONS, 'status', 'after'],
+  work: ['concurrency', 'signal', 'jobTimeoutMs', 'onError', 'ttlMs', 'label'],
+  watch: [...CALL_OPTIONS, 'from', 'filter', 'previous', 'progress'],
+  cache: [...CALL_OPTIONS, 'confirmMs', 'onError'],
+  changes: ['signal'],
+  transact: [...CALL_OPTIONS, 'maxAttempts', 'fence'],
+  connect: [
     ...CALL_OPTIONS,
     'tls',
     'accessToken',
@@ -108,9 +99,11 @@ const OPTION_NAMES = {
     'sessions',
     'clusterId',
     'clientName',
-  ]),
-  tls: new Set<string>(['ca', 'cert', 'key']),
+  ],
 } as const;
+
+/** A row of that table, or the names themselves for a call that the browser's entry point lacks. */
+type OptionKind = keyof typeof OPTION_NAMES | readonly string[];
 
 /** The cursor of a first page, and the value of a step or comparison, which its codec checks. */
 const NULLABLE_FIELDS: ReadonlySet<string> = new Set(['after', 'value']);
@@ -125,7 +118,7 @@ const TOKEN_PATTERN = /^[\w-]{1,256}$/u;
  * An extra argument is an error, because it may be a condition or a fencing token. Reads do not count their
  * arguments.
  */
-export function checkArguments(kind: keyof typeof OPTION_NAMES, args: IArguments, count: number): void {
+export function checkArguments(kind: OptionKind, args: IArguments, count: number): void {
   if (args[count - 1] !== undefined) checkOptionNames(kind, args[count - 1]);
   checkArgumentCount(args, count);
 }
@@ -139,7 +132,7 @@ export function withoutIndex<T extends object>(options: T): Partial<T> {
 }
 
 /** Checks the option names of a read that may be the callback of `map`, and returns the options to use. */
-export function optionsOfRead<T extends object>(kind: keyof typeof OPTION_NAMES, options: T): Partial<T> {
+export function optionsOfRead<T extends object>(kind: OptionKind, options: T): Partial<T> {
   const given = withoutIndex(options);
   checkOptionNames(kind, given);
   return given;
@@ -154,16 +147,17 @@ export function checkReadHasNoOptions(extra: unknown): void {
   if (name !== undefined) throw invalidArgumentError(`unknown option "${name}"; this method has no options`);
 }
 
-export function checkOptionNames(kind: keyof typeof OPTION_NAMES, options: object): void {
+export function checkOptionNames(kind: OptionKind, options: object): void {
+  const names = namesOf(kind);
   checkIsObject(options, kind);
   if (isBuiltIn(options)) {
     throw invalidArgumentError(
-      `options must be an object with any of ${[...OPTION_NAMES[kind]].join(', ')}, not ${BUILT_INS}`,
+      `options must be an object with any of ${namesOf(kind).join(', ')}, not ${BUILT_INS}`,
     );
   }
   for (const name of Object.keys(options)) {
-    if (!OPTION_NAMES[kind].has(name)) {
-      throw invalidArgumentError(`unknown option "${name}"; allowed: ${[...OPTION_NAMES[kind]].join(', ')}`);
+    if (!names.includes(name)) {
+      throw invalidArgumentError(`unknown option "${name}"; allowed: ${namesOf(kind).join(', ')}`);
     }
     checkNotNull(options, name);
   }
@@ -179,10 +173,9 @@ function checkNotNull(fields: object, name: string): void {
  * Throws unless `options` is an object. If `kind` is given, the error message lists the valid option names
  * for that kind of call.
  */
-function checkIsObject(options: unknown, kind: keyof typeof OPTION_NAMES | null): void {
+function checkIsObject(options: unknown, kind: OptionKind | null): void {
   if (typeof options === 'object' && options !== null) return;
-  const like =
-    kind === null ? 'such as { timeoutMs: 1000 }' : `with any of ${[...OPTION_NAMES[kind]].join(', ')}`;
+  const like = kind === null ? 'such as { timeoutMs: 1000 }' : `with any of ${namesOf(kind).join(', ')}`;
   // Text in the place of the options of `connect` is probably a password or a token.
   const given = kind === 'connect' && typeof options === 'string' ? 'a string' : describeValue(options);
   throw invalidArgumentError(`options must be an object ${like}, not ${given}`);
@@ -309,7 +302,7 @@ export function checkTls(tls: string | TlsOptions | undefined): string | TlsOpti
   if (typeof tls !== 'object' || tls === null || 'href' in tls) {
     throw invalidArgumentError('tls must be the path of a directory as a string, or { ca, cert, key }');
   }
-  checkOptionNames('tls', tls);
+  checkOptionNames(['ca', 'cert', 'key'], tls);
   return tls;
 }
 
@@ -518,4 +511,8 @@ export interface TimeoutAndSignal {
   readonly [RESTARTS_ON_PROGRESS]?: true;
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
+}
+
+function namesOf(kind: OptionKind): readonly string[] {
+  return typeof kind === 'string' ? OPTION_NAMES[kind] : kind;
 }

@@ -4,7 +4,7 @@
  */
 import { invalidArgumentError } from '../../wire/errors.ts';
 import { withCallerStack } from '../arguments/caller-stack.ts';
-import { checkArguments } from '../arguments/checked-options.ts';
+import { CALL_OPTIONS, checkArguments } from '../arguments/checked-options.ts';
 import { IDENTITY_CODEC } from '../arguments/codec.ts';
 import { VIEW_PROPERTY } from '../arguments/keyspace-view.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
@@ -39,7 +39,11 @@ export async function importKeys<In, Out>(
   entries: ImportEntries<NoInfer<In>>,
   options: ImportOptions = {},
 ): Promise<ImportResult> {
-  checkArguments('importKeys', arguments, 3);
+  checkArguments(
+    [...CALL_OPTIONS, 'prune', 'allowEmpty', 'ifAbsent', 'dryRun', 'onProgress', 'fence'],
+    arguments,
+    3,
+  );
   const view = keys?.[VIEW_PROPERTY];
   if (view === undefined) throw invalidArgumentError('importKeys requires a client or a namespace');
   const maxRequestBytes = (): number => view.limits.maxRequestBytes ?? Infinity;

@@ -4,6 +4,7 @@
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 
+import { invalidArgumentError } from '../../wire/errors.ts';
 import type { TransactScope } from '../requests/platform.ts';
 
 /**
@@ -27,6 +28,13 @@ export const transactScope: TransactScope = {
       run.isOpen = false;
     }
   },
-  isInside: (client) => storage.getStore()?.some((run) => run.isOpen && run.client === client) === true,
+  checkOutside(client, method, replacement) {
+    if (storage.getStore()?.some((run) => run.isOpen && run.client === client) !== true) return;
+    const advice = replacement === undefined ? '' : `; use ${replacement}`;
+    throw invalidArgumentError(
+      `${method} inside transact would bypass the transaction${advice}`,
+      'to keep the call separate from the transaction, await it inside db.outsideTransaction(async () => …)',
+    );
+  },
   exit: (work) => (storage.getStore() === undefined ? work() : storage.run([], work)),
 };

@@ -2,14 +2,12 @@
 import { MAX_TIMER_MS } from '../../base/clock.ts';
 import { MAX_SERVER_FRAME_BYTES } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import { decodeServerFrame, encodeClientMessages } from '../../wire/messages/client-codec.ts';
 import type { ClientLimits } from '../../wire/messages/client-protocol.ts';
 import { isProxyError } from '../../wire/proxy-failures.ts';
 import { RESTARTS_ON_PROGRESS, type TimeoutAndSignal } from '../arguments/checked-options.ts';
 import { Engine, type EngineOptions, type EngineResults, type EngineStatus } from '../engine/engine.ts';
 import type { RequestPayload } from '../engine/rules/request-payload.ts';
-import { operationNameOf } from '../engine/rules/request-payload.ts';
 import { CLEANUP_TIMEOUT_MS, PROCESS_PAUSE_THRESHOLD_MS } from '../engine/rules/timeouts-and-limits.ts';
 import type { OutgoingFrame } from '../engine/state/frame-batcher.ts';
 import type { ConnectionId, DialRequest } from '../engine/state/node-connection.ts';
@@ -26,7 +24,6 @@ import {
   type Platform,
   type TransactScope,
 } from './platform.ts';
-import { throwIfRejected } from './responses.ts';
 import { type ServiceChange, ServiceListeners } from './service-listeners.ts';
 import { IS_UNTRACED } from './untraced.ts';
 import { rateLimitedWarnings } from './warnings.ts';
@@ -226,13 +223,7 @@ export class EngineDriver {
   start(work: RequestPayload, limits: TimeoutAndSignal): CancellableCall {
     const { trace } = this.#platform;
     if (trace?.isOn() !== true || IS_UNTRACED in limits) return this.#begin(work, limits, null);
-    const traced: CallDescription = { operation: operationNameOf(work), node: undefined };
-    const call = this.#begin(work, limits, traced);
-    // A rejection by the state machine, such as CONFLICT, arrives as a response. The trace must show it as an
-    // error.
-    const reported = trace.run(traced, () => call.response.then(throwIfRejected), work);
-    const response = (): Promise<ResponseMessage> => call.response;
-    return { ...call, response: reported.then(response, response) };
+    return trace.request(work, (traced) => this.#begin(work, limits, traced));
   }
 
   /**
@@ -247,7 +238,7 @@ export class EngineDriver {
   ): Promise<T> {
     const { trace } = this.#platform;
     if (trace?.isOn() !== true) return work();
-    return trace.run({ operation, name: parseWaitQueue(waitQueue ?? '')?.name, job }, work);
+    return trace.call(operation, waitQueue, work, job);
   }
 
   #begin(work: RequestPayload, limits: TimeoutAndSignal, traced: CallDescription | null): CancellableCall {

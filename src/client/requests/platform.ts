@@ -8,6 +8,7 @@ import { CLIENT_SUBPROTOCOL, TLS_PROBE_TARGET, TOKEN_SUBPROTOCOL } from '../../w
 import { isErrorLike, messageOf } from '../../wire/thrown.ts';
 import type { TlsOptions } from '../arguments/options.ts';
 import type { RequestPayload } from '../engine/rules/request-payload.ts';
+import type { ResponseMessage } from '../engine/state/request.ts';
 
 export interface Platform {
   readonly openSocket: OpenSocket;
@@ -38,7 +39,8 @@ export interface Platform {
 export interface TransactScope {
   /** Runs the function. `client` is any object that identifies the client of the transaction. */
   run<T>(client: object, body: () => T | Promise<T>): Promise<T>;
-  isInside(client: object): boolean;
+  /** Throws if the caller runs inside such a function of `client`. The error recommends `replacement`. */
+  checkOutside(client: object, method: string, replacement?: string): void;
   /** Calls `work` outside the scopes of all clients. */
   exit<T>(work: () => T): T;
 }
@@ -52,10 +54,18 @@ export type ClockReading = readonly [monotonicMs: number, wallMs: number];
 export interface CallTrace {
   /** Whether any subscriber is listening. While it returns false, calls are not traced. */
   readonly isOn: () => boolean;
-  /**
-   * Calls `begin` immediately, and reports the start of the call and its result or error to the subscribers.
-   */
-  readonly run: <T>(call: CallDescription, begin: () => Promise<T>, request?: RequestPayload) => Promise<T>;
+  /** Calls `work` immediately, and reports its start and its result or error to the subscribers. */
+  call<T>(
+    operation: string,
+    waitQueue: string | null,
+    work: () => Promise<T>,
+    job: CallDescription['job'],
+  ): Promise<T>;
+  /** Does the same for a single request. `begin` sends it, and records the node that responds. */
+  request<Call extends { readonly response: Promise<ResponseMessage> }>(
+    request: RequestPayload,
+    begin: (traced: CallDescription) => Call,
+  ): Call;
 }
 
 export interface CallDescription {

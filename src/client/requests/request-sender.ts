@@ -1,6 +1,6 @@
 /** Sends the requests of all SDK methods, with their deadlines. */
 import { MAX_TIMER_MS } from '../../base/clock.ts';
-import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import type { AnyQuery, Operation, Query } from '../../wire/messages/client-protocol.ts';
 import {
   checkReadOptions,
@@ -57,12 +57,7 @@ export class RequestSender {
    * the application should use instead of `method`.
    */
   checkOutsideTransact(method: string, replacement?: string): void {
-    if (this.driver.transactScope?.isInside(this.base) !== true) return;
-    const advice = replacement === undefined ? '' : `; use ${replacement}`;
-    throw invalidArgumentError(
-      `${method} inside transact would bypass the transaction${advice}`,
-      'to keep the call separate from the transaction, await it inside db.outsideTransaction(async () => …)',
-    );
+    this.driver.transactScope?.checkOutside(this.base, method, replacement);
   }
 
   /**
