@@ -146,7 +146,8 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
    * a lease, and writes it again whenever it has expired or was deleted. The last writer owns the key, so a
    * restarted process takes it over immediately. Use a lock if you need mutual exclusion.
    *
-   * To update the value, use `put`. If a put removes the key's lease, the SDK attaches the key again.
+   * To update the value, use `put`. After a loss, the SDK restores the value of this client's last
+   * acknowledged write of the key. If a put removes the key's lease, the SDK attaches the key again.
    *
    * When `signal` aborts or the client is closed, the SDK deletes the key. During an outage, it lets the key
    * expire instead.
@@ -159,9 +160,7 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
    */
   async keepRegistered(key: Key, value: In, options: RegistrationOptions = NO_OPTIONS): Promise<void> {
     checkArgumentCount(arguments, 3);
-    // Copy the bytes, because the caller may change them before they are written again.
-    const copy = { key: new Uint8Array(this.#view.key(key)), value: new Uint8Array(this.#view.value(value)) };
-    await keepRegistered(this.#context, copy, options);
+    await keepRegistered(this.#context, this.#view.key(key), this.#view.value(value), options);
   }
 
   /**

@@ -1,16 +1,19 @@
 /** Implements `keepRegistered`, which keeps a key on a lease and writes it again after each loss. */
 import { exponentialBackoffMs, withEqualJitter } from '../../base/backoff.ts';
 import { QuorateError } from '../../wire/errors.ts';
+import type { Operation } from '../../wire/messages/client-protocol.ts';
 import { checkFunction, checkOptionNames } from '../arguments/checked-options.ts';
 import { keyText } from '../arguments/keys.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
 import { isLeaseGone } from '../leases/lease.ts';
-import { CLEANUP_LIMITS, type RequestSender } from '../requests/request-sender.ts';
+import type { Registration } from '../requests/registered-keys.ts';
+import { CLEANUP_LIMITS } from '../requests/request-sender.ts';
+import { unwrapWriteResponse } from '../requests/responses.ts';
 import { untraced } from '../requests/untraced.ts';
 import { type CoordinationContext, DEFAULT_LOCK_TTL_MS } from './lock-handle.ts';
 import { addErrorContext } from './named-errors.ts';
-import { RegisteredKey } from './registered-key.ts';
+import { type RegistrationPut, writeIfDetached } from './registered-key.ts';
 
 /** Options of `keepRegistered`. */
 export interface RegistrationOptions {
@@ -37,11 +40,6 @@ export interface RegistrationOptions {
   readonly onError?: ((error: QuorateError) => unknown) | undefined;
 }
 
-interface Registration {
-  readonly key: Uint8Array;
-  readonly value: Uint8Array;
-}
-
 /** Limits the load if the cluster keeps rejecting the key, or another client keeps deleting it. */
 const RETRY_DELAY_MS = 250;
 /**
@@ -57,13 +55,21 @@ export const SLOW_TIMEOUT_MS = 15_000;
 
 export async function keepRegistered(
   context: CoordinationContext,
-  registration: Registration,
+  key: Uint8Array,
+  value: Uint8Array,
   options: RegistrationOptions,
 ): Promise<void> {
   checkOptionNames('keepRegistered', options);
   const { onError = (error) => context.calls.driver.warn(error) } = options;
   checkFunction('onError', onError);
-  const unregister = context.calls.registeredKeys.add(registration.key);
+  // Copy the bytes, because the caller may change them before they are written again.
+  const registration: Registration = {
+    key: new Uint8Array(key),
+    value: new Uint8Array(value),
+    revision: 0,
+    writes: new Set(),
+  };
+  const unregister = context.calls.registeredKeys.add(registration);
   try {
     for await (const error of registerUntilStopped(context, registration, options)) {
       await context.calls.outsideTransact(() => onError(error));
@@ -104,6 +110,9 @@ async function* registerUntilStopped(
     const backoffMs = exponentialBackoffMs(RETRY_DELAY_MS, failureCount, MAX_RETRY_DELAY_MS);
     const delayMs = failureCount === 0 ? backoffMs : withEqualJitter(backoffMs, calls.driver.random());
     if (!isStopped()) await calls.pause(delayMs, { timeoutMs: delayMs, signal });
+    // A write that was applied before the loss may still be acknowledged. Each ends by its own timeout.
+    const written = Promise.allSettled(registration.writes);
+    if (!isStopped()) await calls.waitAtMost(written, { timeoutMs: Infinity, signal });
   } while (!isStopped());
 }
 
@@ -114,10 +123,11 @@ async function* registerUntilStopped(
  */
 async function* registerOnce(
   context: CoordinationContext,
-  { key, value }: Registration,
+  registration: Registration,
   { ttlMs = DEFAULT_LOCK_TTL_MS, signal, timeoutMs }: RegistrationOptions & CallOptions,
 ): AsyncGenerator<QuorateError, void, undefined> {
   const { calls, renewer, store, monitor } = context;
+  const { key } = registration;
   const lossError = (reason: QuorateError, event: string): QuorateError => {
     const cause = addErrorContext(keyText(key), reason, event);
     return new QuorateError('LEASE_NOT_FOUND', cause.message, { cause });
@@ -126,7 +136,7 @@ async function* registerOnce(
   const { lease, write } = await renewer.grantWith(
     { ...limits, ttlMs },
     {
-      send: (id) => store.put(key, value, { ...limits, lease: id }),
+      send: (id) => restore(context, registration, { ...limits, lease: id }),
       recover: async (_, error) => {
         if (!keepsLeaseAfter(error)) throw error;
         return undefined;
@@ -145,13 +155,20 @@ async function* registerOnce(
   if (signal?.aborted === true || lease.lost.aborted) end();
   try {
     const { revision } = await write(limits);
-    const registered = new RegisteredKey(context, { key, lease: lease.id, revision });
+    const put: RegistrationPut = { key, lease: lease.id, revision, seenLease: lease.id };
+    let mayBeDetached = false;
     lease.afterRevoke = async (deletedCount) => {
       const wasLost = lease.lost.aborted && !renewer.isClosing;
-      if (deletedCount === 0 && !wasLost) await registered.deleteIfDetached();
+      if (deletedCount > 0 || wasLost) return;
+      // The revocation leaves a detached key behind.
+      const cleanup = untraced(CLEANUP_LIMITS);
+      await writeIfDetached(context, put, cleanup, (ifRevision) =>
+        store.delete(key, { ...cleanup, ifRevision }),
+      );
     };
     const onPut = (putLease: bigint): void => {
-      registered.observe(putLease);
+      if (putLease === 0n) mayBeDetached = true;
+      else put.seenLease = putLease;
       wake?.();
     };
     // Renewals detect an expiry too, so only the writes of other clients depend on this watch.
@@ -161,8 +178,12 @@ async function* registerOnce(
       if (lease.overdue !== null && lease.overdue !== reported) {
         reported = lease.overdue;
         yield lossError(reported, ' may have been lost');
-      } else if (registered.mayBeDetached) {
-        yield* reattach(calls, registered, ended.signal);
+      } else if (mayBeDetached) {
+        mayBeDetached = false;
+        for await (const error of reattach(context, put, ended.signal)) {
+          mayBeDetached = true;
+          yield error;
+        }
       } else {
         await new Promise<void>((resolve) => {
           wake = resolve;
@@ -183,6 +204,29 @@ async function* registerOnce(
   }
 }
 
+/**
+ * Writes the key with a lease. The client's unfinished writes of the key are applied first, so if there are
+ * any, an existing key keeps its value.
+ */
+async function restore(
+  { calls, store }: CoordinationContext,
+  { key, value, writes }: Registration,
+  options: CallOptions & { readonly lease: bigint },
+): Promise<{ readonly revision: number }> {
+  if (writes.size === 0) return await store.put(key, value, options);
+  const attach = attachStep(key, options.lease);
+  const when = [
+    { target: { start: key, end: null }, operator: '=', operand: { type: 'version', number: 0 } },
+  ] as const;
+  const txn = { type: 'txn', when, do: [{ ...attach, value }], otherwise: [attach] } as const;
+  return unwrapWriteResponse('txn', await calls.base.write(options, txn));
+}
+
+/** Returns a put that attaches a key to a lease. The key keeps its value, and loses its TTL. */
+function attachStep(key: Uint8Array, lease: bigint): Extract<Operation, { type: 'put' }> {
+  return { type: 'put', key, value: 'keep', lease, conditions: [], returnPrevious: false };
+}
+
 /** After a timeout the put may still be applied, and a revocation would then delete the key. */
 function keepsLeaseAfter(error: unknown): error is QuorateError {
   return QuorateError.is(error) && error.code === 'TIMEOUT';
@@ -193,16 +237,24 @@ function keepsLeaseAfter(error: unknown): error is QuorateError {
  * lease meanwhile, because starting again would replace the key's value.
  */
 async function* reattach(
-  calls: RequestSender,
-  registered: RegisteredKey,
+  context: CoordinationContext,
+  put: RegistrationPut,
   signal: AbortSignal,
 ): AsyncGenerator<QuorateError, void, undefined> {
+  const { calls } = context;
+  const options = untraced({ signal });
   try {
-    await registered.reattach(signal);
+    await writeIfDetached(context, put, options, async (modRevision) => {
+      const operation = {
+        ...attachStep(put.key, put.lease),
+        conditions: [{ type: 'revision', modRevision }],
+      } as const;
+      unwrapWriteResponse('put', await calls.base.write(options, operation));
+    });
   } catch (error) {
     if (signal.aborted) return;
     if (!isTransient(error)) throw error;
-    yield addErrorContext(keyText(registered.key), error, ' could not be attached to its lease again');
+    yield addErrorContext(keyText(put.key), error, ' could not be attached to its lease again');
     const delayMs = withEqualJitter(MAX_RETRY_DELAY_MS, calls.driver.random());
     await calls.pause(delayMs, { timeoutMs: delayMs, signal });
   }

@@ -108,7 +108,9 @@ export class RequestSender {
   }
 
   #write(operation: Operation, limits: TimeoutAndSignal): Promise<ResponseMessage> {
-    return this.driver.call(writePayload(this.registeredKeys.withKeptLeases(operation)), limits);
+    return this.registeredKeys.write(operation, (prepared) =>
+      this.driver.call(writePayload(prepared), limits),
+    );
   }
 
   /** Returns the store's current revision, by a linearizable read of `key`. */

@@ -3,6 +3,7 @@ import { getEventListeners, once } from 'node:events';
 import { describe, expect, onTestFinished, test } from 'vitest';
 
 import { connect, type Db } from '../../../src/client/index.ts';
+import type { ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/node-defaults.ts';
 import { decodePrefixedOperation } from '../../../src/wire/operations/session-prefix.ts';
 import { waitFor } from '../../support/harness/wait-for.ts';
@@ -366,6 +367,72 @@ describe('keepRegistered', () => {
     await old;
     expect((await db.get('a'))?.version).toBe(2);
     await Promise.all([other.close(), replacement]);
+  });
+
+  test.for<[string, (db: Db) => Promise<unknown>]>([
+    ['a put', (db) => db.put('web/a', '2')],
+    ['a put with a TTL', (db) => db.put('web/a', '2', { ttlMs: 60_000 })],
+    ['a put in a namespace', (db) => db.namespace('web/').withTimeout(5_000).put('a', '2')],
+    ['an increment', (db) => db.increment('web/a')],
+    ['a transact', (db) => db.transact((tx) => tx.put('web/a', '2'))],
+    [
+      'the executed branch of a nested txn',
+      (db) => {
+        const when = [{ key: 'web/a', value: 'other' }];
+        const txn = { when, do: [{ put: 'web/a', value: '3' }], otherwise: [{ put: 'web/a', value: '2' }] };
+        return db.txn({ do: [{ get: 'b' }, { txn }] });
+      },
+    ],
+    [
+      'a put whose buffer is reused',
+      (db) => {
+        const value = Buffer.from('2');
+        return Promise.all([db.put('web/a', value), value.fill('3')]);
+      },
+    ],
+    [
+      'a put, but not of the rejected put after it',
+      (db) => Promise.allSettled([db.put('web/a', '2'), db.put('web/a', '3', { ifAbsent: true })]),
+    ],
+  ])('after a loss, restores the value of %s', async ([, write]) => {
+    const { db, other, stop } = await setUp();
+    const running = db.namespace('web/').keepRegistered('a', '1', { signal: stop.signal, onError: () => {} });
+    const registered = () => waitFor('the key', () => other.get('web/a'));
+    const { lease } = await registered();
+    await write(db);
+    await other.put('web/a', 'of another client', { lease });
+    await other.leases.revoke(lease);
+    expect((await registered()).text()).toBe('2');
+    stop.abort();
+    await running;
+  });
+
+  test('does not undo the puts that are in flight during a loss', async () => {
+    const fixture = await setUp();
+    const { db, other, node } = fixture;
+    const { lease, errors } = await register(fixture, db, '0');
+    // The node applies each put at once, but responds after the pause that follows a loss.
+    const { script } = node;
+    node.script = {
+      ...script,
+      write: (request, to) => {
+        const decoded = decodePrefixedOperation(request.operation, DEFAULT_LIMITS);
+        const isPut = decoded.ok && decoded.value.operation.type === 'put';
+        const late = { send: (message: ServerMessage) => setTimeout(() => to.send(message), 400) };
+        script.write?.(request, isPut ? Object(late) : to);
+      },
+    };
+    const first = db.put('a', '1');
+    await waitFor('the first put', async () => (await other.get('a'))?.text() === '1' || undefined);
+    await other.leases.revoke(lease);
+    await waitFor('the loss', () => errors[0]);
+    // The registration waits for the first two puts, and writes while the third is in flight.
+    await Promise.all([db.put('a', '2'), first.then(() => db.put('a', '3'))]);
+    await attached(other);
+    const { versions } = await other.history('a');
+    const values = versions.flatMap(({ entry }) => entry?.text() ?? []).toReversed();
+    expect(values.at(-1)).toBe('3');
+    expect(values).toEqual(values.toSorted());
   });
 
   describe('after a plain put of its key', () => {
