@@ -5,8 +5,10 @@
  *   {"value":4}
  *
  * A key can outlast its TTL, so it only frees the space. The expiry time decides whether a record
- * still exists.
+ * still exists. The key of a session outlives it by a grace period, so that a request that began in time can
+ * tell an expiry from a logout, which deletes the key.
  */
+import { errorCodeOf } from '../../wire/thrown.ts';
 import type { Entry } from '../arguments/entry.ts';
 import { concatBytes } from '../arguments/keys.ts';
 import { valueBytes } from '../arguments/values.ts';
@@ -22,6 +24,8 @@ export interface NewRecord {
   readonly generation?: string;
   /** In milliseconds since the epoch. Null if the record does not expire. */
   readonly expiresAt: number | null;
+  /** How long the key outlives the record. */
+  readonly graceMs?: number;
 }
 
 export interface StoredRecord extends NewRecord {
@@ -32,6 +36,7 @@ type Header = [generation?: string, expiresAt?: number | null, name?: string];
 
 /** Concurrent requests of a session ask for nearly the same expiry, so one of their writes is enough. */
 const TOUCH_TOLERANCE_MS = 1_000;
+const MAX_CONCURRENT_DELETES = 256;
 
 /** Returns a record, or `undefined` if it does not exist or has expired. */
 export async function readRecord(keys: StoreKeyspace, name: string): Promise<StoredRecord | undefined> {
@@ -44,6 +49,42 @@ export async function* scanRecords(keys: StoreKeyspace): AsyncGenerator<StoredRe
   for await (const entry of keys.scan()) {
     const record = decodeUnlessExpired(entry);
     if (record !== undefined) yield record;
+  }
+}
+
+/**
+ * Like `scanRecords`, but deletes the keys of expired records, so that no record that it omits can return. A
+ * record that is written before its deletion is yielded in its new state.
+ */
+export async function* scanRecordsDeletingExpired(keys: StoreKeyspace): AsyncGenerator<StoredRecord, void> {
+  const expired: Pick<Entry, 'key' | 'modRevision'>[] = [];
+  for await (const entry of keys.scan()) {
+    const record = decodeUnlessExpired(entry);
+    if (record !== undefined) yield record;
+    // A key without a TTL was not written by a store.
+    else if (entry.remainingMs !== undefined)
+      expired.push({ key: entry.key, modRevision: entry.modRevision });
+  }
+  while (expired.length > 0) {
+    const deletions = expired.splice(-MAX_CONCURRENT_DELETES).map((version) => deleteOrRead(keys, version));
+    yield* (await Promise.all(deletions)).filter((record) => record !== undefined);
+  }
+}
+
+/** Deletes a key unless it has changed since `modRevision`, and otherwise returns its record. */
+async function deleteOrRead(
+  keys: StoreKeyspace,
+  { key, modRevision }: Pick<Entry, 'key' | 'modRevision'>,
+): Promise<StoredRecord | undefined> {
+  try {
+    await keys.write(key, (db) => db.delete(key, { ifRevision: modRevision }));
+    return undefined;
+  } catch (error) {
+    // A client that may only read cannot log anybody out either.
+    const code = errorCodeOf(error);
+    if (code !== 'CONFLICT' && code !== 'PERMISSION_DENIED') throw error;
+    const entry = await keys.get(key);
+    return entry && decodeUnlessExpired(entry);
   }
 }
 
@@ -62,18 +103,26 @@ export async function writeRecord(
   return succeeded ? revision : undefined;
 }
 
-/** Gives a record a new expiry time, unless it does not exist or has expired. */
-export async function touchRecord(keys: StoreKeyspace, name: string, expiresAt: number): Promise<void> {
+/** Gives an existing record a new expiry time. An expired record needs `revives`. */
+export async function touchRecord(
+  keys: StoreKeyspace,
+  name: string,
+  {
+    expiresAt,
+    graceMs,
+    revives,
+  }: { readonly expiresAt: number; readonly graceMs: number; readonly revives: boolean },
+): Promise<void> {
   // A later write can replace a touch, but must not find a record that this call has ended.
   if (isPast(expiresAt)) {
     await keys.delete(storeKey(name));
     return;
   }
   await keys.touch(storeKey(name), (entry, attempt) => {
-    const record = decodeUnlessExpired(entry);
+    const record = revives ? decode(entry) : decodeUnlessExpired(entry);
     if (record === undefined) return undefined;
     const isExtended = attempt > 0 && (record.expiresAt ?? 0) > expiresAt - TOUCH_TOLERANCE_MS;
-    return isExtended ? undefined : toStep({ ...record, expiresAt });
+    return isExtended ? undefined : toStep({ ...record, expiresAt, graceMs });
   });
 }
 
@@ -87,15 +136,14 @@ export function whenNotDeletedSince(name: string, revision: number): TxnCompare[
 }
 
 /**
- * Returns the conditions that a record exists, has this generation and has not expired. They compare only the
- * start of the value, so concurrent writers of one generation do not conflict. Expiry times have 13 digits,
- * so they sort as text, and before `~`.
+ * Returns the conditions that the key of a record exists and has this generation. They compare only the start
+ * of the value, so concurrent writers of one generation do not conflict. An expiry time sorts before `~`.
  */
 export function whenGeneration(name: string, generation: string): TxnCompare[] {
   const key = storeKey(name);
   const start = `[${JSON.stringify(generation)},`;
   return [
-    { key, operator: '>', value: `${start}${Date.now()}` },
+    { key, operator: '>', value: start },
     { key, operator: '<', value: `${start}~` },
   ];
 }
@@ -105,7 +153,7 @@ function isPast(expiresAt: number): boolean {
   return !(expiresAt > Date.now());
 }
 
-function toStep({ name, value, generation = '', expiresAt }: NewRecord): TxnStep {
+function toStep({ name, value, generation = '', expiresAt, graceMs = 0 }: NewRecord): TxnStep {
   const key = storeKey(name);
   const now = Date.now();
   if (expiresAt !== null && isPast(expiresAt)) return { delete: key };
@@ -113,15 +161,20 @@ function toStep({ name, value, generation = '', expiresAt }: NewRecord): TxnStep
   const header: Header = [generation, ttlMs === undefined ? null : now + ttlMs];
   if (key !== name) header.push(toWellFormed(name));
   const headerBytes = valueBytes(`${JSON.stringify(header)}\n`, undefined);
-  return { put: key, value: concatBytes(headerBytes, valueBytes(value, undefined)), ttlMs };
+  const keyTtlMs = ttlMs === undefined ? undefined : clampTtl(ttlMs + graceMs);
+  return { put: key, value: concatBytes(headerBytes, valueBytes(value, undefined)), ttlMs: keyTtlMs };
 }
 
 function decodeUnlessExpired(entry: Entry): StoredRecord | undefined {
+  const record = decode(entry);
+  return entry.remainingMs === 0 || (record.expiresAt ?? Infinity) <= Date.now() ? undefined : record;
+}
+
+function decode(entry: Entry): StoredRecord {
   const text = entry.text();
   // A value without a header, such as an imported one, expires with its key.
   const valueStart = text.startsWith('[') ? text.indexOf('\n') + 1 : 0;
   const header: Header = JSON.parse(text.slice(0, valueStart) || '[]');
   const [generation = '', expiresAt = null, name = entry.key] = header;
-  if (entry.remainingMs === 0 || (expiresAt ?? Infinity) <= Date.now()) return undefined;
   return { name, value: text.slice(valueStart), generation, expiresAt, modRevision: entry.modRevision };
 }

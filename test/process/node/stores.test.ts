@@ -1,9 +1,10 @@
 /** What express-session, express-rate-limit and Keyv assume of their stores. */
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import { Readable } from 'node:stream';
 import { promisify } from 'node:util';
-import session, { type Session, type SessionData } from 'express-session';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import session, { type CookieOptions, type Session, type SessionData } from 'express-session';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 
 import { connect, type Db, type Namespace } from '../../../src/client/index.ts';
 import { RateLimitStore } from '../../../src/client/stores/express-rate-limit/index.ts';
@@ -15,6 +16,8 @@ import { waitFor } from '../../support/harness/wait-for.ts';
 
 type Login = SessionData & { user?: string };
 type Request = IncomingMessage & { session: Session & Login };
+
+const GRACE_MS = 600_000;
 
 let cluster: TestCluster;
 let client: Db;
@@ -51,8 +54,9 @@ async function userOf(store: SessionStore, id: string): Promise<string | undefin
 async function serve(
   store: SessionStore,
   handle: (request: Request, response: ServerResponse) => Promise<void> | void,
+  cookie: CookieOptions = {},
 ): Promise<string> {
-  const middleware = session({ store, secret: 's', resave: false, saveUninitialized: false });
+  const middleware = session({ store, cookie, secret: 's', resave: false, saveUninitialized: false });
   const server = createServer((request, response) => {
     // Express links a request to its response.
     const linked = Object(Object.assign(request, { res: response }));
@@ -88,7 +92,7 @@ describe('calls that are not awaited take effect in call order', () => {
     const [db] = instances();
     const store = new SessionStore(db);
     const minutesLeft = async () =>
-      Math.round(((await db.get('sessions/a'))?.remainingMs ?? 0) / 600_000) * 10;
+      Math.round((((await db.get('sessions/a'))?.remainingMs ?? 0) - GRACE_MS) / 600_000) * 10;
     await Promise.all([store.set('a', login('ada')), store.touch('a', login('', 3_600_000))]);
     expect(await minutesLeft()).toBe(60);
     await Promise.all([store.touch('a', login('', 7_200_000)), store.set('a', login('bob', 600_000))]);
@@ -157,6 +161,150 @@ test('the headers of a login arrive after its session is stored', async () => {
     await fetch(url, { redirect: 'manual' });
     expect(await sessions.length()).toBe(count);
   }
+});
+
+describe('after a save that is not awaited', () => {
+  test.for<[string, (response: ServerResponse) => void, string]>([
+    ['a body', (response) => response.end('done'), 'done'],
+    ['no body', (response) => response.end(), ''],
+    ['a stream', (response) => Readable.from(['do', 'ne']).pipe(response), 'done'],
+    // Express destroys the connection if a handler throws after it has sent the headers.
+    ['a destroyed connection', (response) => response.end('done').req.socket.destroy(), 'done'],
+  ])('a response with %s arrives after its session is stored', async ([, send, body]) => {
+    const [one, other] = instances();
+    const store = new SessionStore(one);
+    let saveCount = 0;
+    const url = await serve(store, (request, response) => {
+      request.session.user = 'ada';
+      request.session.save(() => {
+        saveCount += 1;
+      });
+      send(response);
+    });
+    const sessions = new SessionStore(other);
+    for (let count = 1; count <= 20; count += 1) {
+      const response = await fetch(url, { headers: { connection: count % 2 ? 'keep-alive' : 'close' } });
+      expect([saveCount, await sessions.length(), await response.text()]).toEqual([count, count, body]);
+    }
+  });
+
+  test('a response ends as usual, and arrives although the store is down', async () => {
+    await using down = await connect('quorate://127.0.0.1:1', { lazy: true, timeoutMs: 600_000 });
+    let state: unknown[] = [];
+    const url = await serve(new SessionStore(down), (request, response) => {
+      request.session.user = 'ada';
+      request.session.save(() => {});
+      response.end('first');
+      state = [response.headersSent, response.writableEnded, response.end('second')];
+    });
+    const response = await fetch(url);
+    expect([response.headers.get('content-length'), await response.text()]).toEqual(['5', 'first']);
+    expect(state).toEqual([true, true, false]);
+  });
+});
+
+describe('a session that expires during its request', () => {
+  /** Moves the application's clock beyond the expiry, and shortens the TTL of the key by as much. */
+  async function expire(db: Namespace, id: string): Promise<void> {
+    const elapsedMs = 61_000;
+    vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + elapsedMs });
+    onTestFinished(() => void vi.useRealTimers());
+    const key = `sessions/${id}`;
+    const ttlMs = ((await db.get(key))?.remainingMs ?? 0) - elapsedMs;
+    await (ttlMs > 0 ? db.touch(key, { ttlMs }) : db.delete(key));
+  }
+
+  const actions: Record<string, (request: Request) => unknown> = {
+    change: (request) => Object.assign(request.session, { user: 'changed' }),
+    save: (request) =>
+      promisify(Object.assign(request.session, { user: 'saved' }).save).call(request.session),
+    read: () => {},
+    end: (request) => Object.assign(request.session.cookie, { maxAge: 0 }),
+  };
+  const calls: Record<string, (store: SessionStore, id: string) => Promise<unknown>> = {
+    get: async (store, id) => expect(await store.get(id)).toBeNull(),
+    length: async (store) => expect(await store.length()).toBe(0),
+    ids: async (store) => expect(await store.ids()).toEqual([]),
+    all: async (store) => expect(await store.all()).toEqual([]),
+    destroy: (store, id) => store.destroy(id),
+    clear: (store) => store.clear(),
+  };
+
+  test.for<[string, string, string?]>([
+    ['change', 'get', 'changed'],
+    ['change', 'length', 'changed'],
+    ['save', 'get', 'saved'],
+    ['read', 'get', 'ada'],
+    ['end', 'get'],
+    ['change', 'destroy'],
+    ['read', 'destroy'],
+    ['save', 'clear'],
+    ['change', 'ids'],
+    ['read', 'all'],
+  ])('with a %s, after %s on another instance, has the user %s', async ([action, call, user]) => {
+    const [one, other] = instances();
+    const otherStore = new SessionStore(other);
+    const handled = Promise.withResolvers<string>();
+    const slow = async (request: Request): Promise<string> => {
+      await expire(other, request.session.id);
+      await calls[call]?.(otherStore, request.session.id);
+      await actions[action]?.(request);
+      return request.session.id;
+    };
+    const handle = async (request: Request, response: ServerResponse): Promise<void> => {
+      if (request.url === '/slow') await slow(request).then(handled.resolve, handled.reject);
+      else request.session.user = 'ada';
+      response.end('done');
+    };
+    const url = await serve(new SessionStore(one), handle, { maxAge: 60_000 });
+    const first = await fetch(url);
+    await first.text();
+    const headers = { cookie: first.headers.get('set-cookie')?.split(';')[0] ?? '' };
+    const [id] = await Promise.all([handled.promise, fetch(`${url}/slow`, { headers })]);
+    if (user === undefined)
+      await waitFor('the deletion', async () => (await other.count({ prefix: '' })) === 0 || undefined);
+    expect(await userOf(otherStore, id)).toBe(user);
+  });
+
+  test('is saved by compareAndSet, unless a listing has omitted it', async () => {
+    const [db] = instances();
+    const store = new SessionStore(db);
+    await store.set('a', login('ada'));
+    await expire(db, 'a');
+    await store.compareAndSet('a', 'a', login('bob'));
+    expect(await userOf(store, 'a')).toBe('bob');
+    await expire(db, 'a');
+    expect(await store.ids()).toEqual([]);
+    await expect(store.compareAndSet('a', 'a', login('eve'))).rejects.toMatchObject({ code: 'ENOENT' });
+  });
+
+  test('is listed if its save overtakes the deletion by the listing', async () => {
+    const [db] = instances();
+    const store = new SessionStore(db);
+    await store.set('a', login('ada'));
+    await expire(db, 'a');
+    const [ids] = await Promise.all([store.ids(), store.compareAndSet('a', 'a', login('bob'))]);
+    expect([ids, await userOf(store, 'a')]).toEqual([['a'], 'bob']);
+  });
+
+  test('is not extended by a touch from outside that request', async () => {
+    const [db] = instances();
+    const store = new SessionStore(db);
+    await store.set('a', login('ada'));
+    await expire(db, 'a');
+    await store.touch('a', login('ada'));
+    expect(await store.get('a')).toBeNull();
+  });
+
+  test('has a grace period from its first touch if 0.4 wrote it, and a Keyv value has none', async () => {
+    const [db] = instances();
+    const store = new SessionStore(db);
+    await db.put('sessions/a', `["a",${Date.now() + 60_000}]\n{"user":"ada"}`, { ttlMs: 60_000 });
+    await Promise.all([store.touch('a', login('')), new KeyvStore(db).set('a', '1', 60_000)]);
+    const entries = await Array.fromAsync(db.scan({ prefix: '' }));
+    expect(entries.map(({ remainingMs = 0 }) => remainingMs > GRACE_MS)).toEqual([false, true]);
+    expect(await userOf(store, 'a')).toBe('ada');
+  });
 });
 
 describe.for<[string, (store: SessionStore, id: string) => Promise<unknown>, string?]>([

@@ -14,6 +14,7 @@ import {
   readRecord,
   type StoredRecord,
   scanRecords,
+  scanRecordsDeletingExpired,
   touchRecord,
   whenGeneration,
   whenNotDeletedSince,
@@ -21,7 +22,7 @@ import {
 } from '../records.ts';
 import { storeKey } from '../store-keys.ts';
 import { StoreKeyspace } from '../store-keyspace.ts';
-import { holdResponse } from './hold-response.ts';
+import { holdResponse, MAX_HOLD_MS, type SessionOfRequest } from './hold-response.ts';
 
 /** The options of a {@link SessionStore}. */
 export interface SessionStoreOptions {
@@ -51,9 +52,13 @@ interface Origin {
   readonly revision: number | Promise<unknown>;
   /** Whether it was loaded with a login of Passport. */
   readonly hadPassportUser?: boolean;
+  /** The expiry time with which it was loaded. */
+  readonly expiresAt?: number | null;
 }
 
 const DEFAULT_TTL_MS = 24 * 3_600_000;
+/** How long after its expiry a session can be saved by a request that loaded it in time. */
+const GRACE_MS = 10 * 60_000;
 const ANY_REVISION = Number.MAX_SAFE_INTEGER - 1;
 
 /**
@@ -120,7 +125,8 @@ export class SessionStore extends Store {
    * Creates or replaces a session. If its cookie has already expired, the session is deleted instead.
    *
    * Has no effect if `session` was loaded from this store, or saved by `express-session`, and the stored
-   * session has since been destroyed or has expired. A slow request therefore cannot undo a logout.
+   * session has since been destroyed. A slow request therefore cannot undo a logout. It can save a session
+   * that has expired meanwhile, for ten minutes.
    *
    * @param id - The session ID.
    * @param session - The session, which is stored as JSON.
@@ -145,8 +151,8 @@ export class SessionStore extends Store {
   }
 
   /**
-   * Replaces a session, as `@fastify/session` requires. Fails with the code `ENOENT` if the session has
-   * expired, or was destroyed or regenerated.
+   * Replaces a session, as `@fastify/session` requires. Fails with the code `ENOENT` if the session was
+   * destroyed or regenerated, or expired more than ten minutes ago.
    *
    * @param id - The session ID.
    * @param generation - The generation that the stored session must have.
@@ -164,7 +170,7 @@ export class SessionStore extends Store {
 
   /**
    * Gives a session the expiry of its cookie, without changing its data. Has no effect on a session that was
-   * destroyed or has expired.
+   * destroyed, or that has expired and from which `session` was not loaded.
    *
    * @param id - The session ID.
    * @param session - The session, whose cookie determines the new expiry.
@@ -172,7 +178,13 @@ export class SessionStore extends Store {
    */
   override touch(id: string, session: SessionData, done?: SessionCallback): Promise<void> {
     return withCallback(done, async () => {
-      await touchRecord(this.#sessions, id, this.#expiryOf(session));
+      const origin = this.#origins.get(session);
+      const revives = origin?.key === storeKey(id);
+      const touch = { expiresAt: this.#expiryOf(session), graceMs: GRACE_MS, revives };
+      // A redirect depends on the touch only if the session would otherwise have expired.
+      const isUrgent = revives && (origin.expiresAt ?? Infinity) < Date.now() + MAX_HOLD_MS;
+      const release = isUrgent ? holdResponse(session) : undefined;
+      await touchRecord(this.#sessions, id, touch).finally(release);
     });
   }
 
@@ -205,11 +217,15 @@ export class SessionStore extends Store {
    * @param done - Receives the result.
    */
   override length(done?: SessionCallback<number>): Promise<number> {
-    return withCallback(done, async () => (await this.ids()).length);
+    return withCallback(
+      done,
+      async () => (await Array.fromAsync(scanRecords(this.#sessions), () => null)).length,
+    );
   }
 
   /**
-   * Returns the IDs of all sessions.
+   * Returns the IDs of all sessions. It deletes the expired ones, so that a request in progress cannot save a
+   * session that the result omits.
    *
    * @param done - Receives the result.
    */
@@ -218,7 +234,7 @@ export class SessionStore extends Store {
   }
 
   /**
-   * Returns all sessions, each with its `id`.
+   * Returns all sessions, each with its `id`. Like `ids`, it deletes the expired ones.
    *
    * @param done - Receives the result.
    */
@@ -253,20 +269,21 @@ export class SessionStore extends Store {
     if (written === undefined) await revision;
   }
 
-  #toSession({ name, value, modRevision }: StoredRecord): SessionData {
+  #toSession({ name, value, modRevision, expiresAt }: StoredRecord): SessionData {
     // The cookie's `expires` is a string here, which the library converts to a Date.
     const session: SessionData = JSON.parse(value);
     this.#origins.set(session, {
       key: storeKey(name),
       revision: modRevision,
       hadPassportUser: hasPassportUser(session),
+      expiresAt,
     });
     return session;
   }
 
   async #list<Item>(toItem: (record: StoredRecord) => Item): Promise<Item[]> {
     const items: Item[] = [];
-    for await (const record of scanRecords(this.#sessions)) items.push(toItem(record));
+    for await (const record of scanRecordsDeletingExpired(this.#sessions)) items.push(toItem(record));
     return items;
   }
 
@@ -275,13 +292,20 @@ export class SessionStore extends Store {
     session: SessionData & { __fastifySessionMetadata?: { generation: string } },
   ): NewRecord {
     const generation = session['__fastifySessionMetadata']?.generation ?? id;
-    return { name: id, value: JSON.stringify(session), generation, expiresAt: this.#expiryOf(session) };
+    const expiresAt = this.#expiryOf(session);
+    return { name: id, value: JSON.stringify(session), generation, expiresAt, graceMs: GRACE_MS };
   }
 
-  #expiryOf(session: SessionData | undefined): number {
+  #expiryOf(session: (SessionData & SessionOfRequest) | undefined): number {
     // `expires` is a string in a session that the application has read with `get`.
     const expires = session?.cookie?.expires;
-    return expires ? new Date(expires).getTime() : Date.now() + this.#ttlMs;
+    const now = Date.now();
+    if (!expires) return now + this.#ttlMs;
+    const expiresAt = new Date(expires).getTime();
+    // `express-session` renews a cookie only once, with the headers, so it can run out during the request.
+    // That is no logout: if the application ends a cookie, `originalMaxAge` is not positive.
+    const hasRunOut = expiresAt <= now && session.req?.res?.writableEnded === false;
+    return hasRunOut ? now + (session.cookie.originalMaxAge ?? 0) : expiresAt;
   }
 }
 
