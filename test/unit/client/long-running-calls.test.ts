@@ -387,7 +387,9 @@ describe('keepRegistered', () => {
       'a put whose buffer is reused',
       (db) => {
         const value = Buffer.from('2');
-        return Promise.all([db.put('web/a', value), value.fill('3')]);
+        const written = db.put('web/a', value);
+        value.fill('3');
+        return written;
       },
     ],
     [
