@@ -60,10 +60,10 @@ export async function* scanRecordsDeletingExpired(keys: StoreKeyspace): AsyncGen
   const expired: Pick<Entry, 'key' | 'modRevision'>[] = [];
   for await (const entry of keys.scan()) {
     const record = decodeUnlessExpired(entry);
-    if (record !== undefined) yield record;
+    const { key, modRevision, remainingMs } = entry;
     // A key without a TTL was not written by a store.
-    else if (entry.remainingMs !== undefined)
-      expired.push({ key: entry.key, modRevision: entry.modRevision });
+    if (record === undefined && remainingMs !== undefined) expired.push({ key, modRevision });
+    if (record !== undefined) yield record;
   }
   while (expired.length > 0) {
     const deletions = expired.splice(-MAX_CONCURRENT_DELETES).map((version) => deleteOrRead(keys, version));

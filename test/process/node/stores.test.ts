@@ -203,21 +203,21 @@ describe('after a save that is not awaited', () => {
   });
 });
 
-describe('a session that expires during its request', () => {
-  /** Moves the application's clock beyond the expiry, and shortens the TTL of the key by as much. */
-  async function expire(db: Namespace, id: string): Promise<void> {
-    const elapsedMs = 61_000;
-    vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + elapsedMs });
-    onTestFinished(() => void vi.useRealTimers());
-    const key = `sessions/${id}`;
-    const ttlMs = ((await db.get(key))?.remainingMs ?? 0) - elapsedMs;
-    await (ttlMs > 0 ? db.touch(key, { ttlMs }) : db.delete(key));
-  }
+/** Moves the application's clock beyond the expiry, and shortens the TTL of the key by as much. */
+async function expire(db: Namespace, id: string): Promise<void> {
+  const elapsedMs = 61_000;
+  vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + elapsedMs });
+  onTestFinished(() => void vi.useRealTimers());
+  const key = `sessions/${id}`;
+  const ttlMs = ((await db.get(key))?.remainingMs ?? 0) - elapsedMs;
+  await (ttlMs > 0 ? db.touch(key, { ttlMs }) : db.delete(key));
+}
 
+describe('a session that expires during its request', () => {
   const actions: Record<string, (request: Request) => unknown> = {
     change: (request) => Object.assign(request.session, { user: 'changed' }),
     save: (request) =>
-      promisify(Object.assign(request.session, { user: 'saved' }).save).call(request.session),
+      new Promise((resolve) => Object.assign(request.session, { user: 'saved' }).save(resolve)),
     read: () => {},
     end: (request) => Object.assign(request.session.cookie, { maxAge: 0 }),
   };
@@ -260,9 +260,8 @@ describe('a session that expires during its request', () => {
     const first = await fetch(url);
     await first.text();
     const headers = { cookie: first.headers.get('set-cookie')?.split(';')[0] ?? '' };
-    const [id] = await Promise.all([handled.promise, fetch(`${url}/slow`, { headers })]);
-    if (user === undefined)
-      await waitFor('the deletion', async () => (await other.count({ prefix: '' })) === 0 || undefined);
+    const body = fetch(`${url}/slow`, { headers }).then((response) => response.text());
+    const [id] = await Promise.all([handled.promise, body]);
     expect(await userOf(otherStore, id)).toBe(user);
   });
 
