@@ -239,6 +239,7 @@ test('deadlines meet every kind of outage, and queues an upgrade with rollbacks'
     ),
     'outages with wrong clocks',
     'clocks stepped forward before a failover',
+    'clocks stepped forward during a partition',
     'clocks stepped forward before a full stop',
     'clocks stepped back and forth between boots',
     'clocks stepped on slow disks',

@@ -151,13 +151,11 @@ export function checkOptionNames(kind: OptionKind, options: object): void {
   const names = namesOf(kind);
   checkIsObject(options, kind);
   if (isBuiltIn(options)) {
-    throw invalidArgumentError(
-      `options must be an object with any of ${namesOf(kind).join(', ')}, not ${BUILT_INS}`,
-    );
+    throw invalidArgumentError(`options must be an object with any of ${names.join(', ')}, not ${BUILT_INS}`);
   }
   for (const name of Object.keys(options)) {
     if (!names.includes(name)) {
-      throw invalidArgumentError(`unknown option "${name}"; allowed: ${namesOf(kind).join(', ')}`);
+      throw invalidArgumentError(`unknown option "${name}"; allowed: ${names.join(', ')}`);
     }
     checkNotNull(options, name);
   }

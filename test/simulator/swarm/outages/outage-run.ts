@@ -35,10 +35,13 @@ type Outage = (typeof OUTAGES)[number];
 
 const STEPS = [
   'forward before a failover',
+  'forward during a partition',
   'forward before a full stop',
   'back and forth between boots',
 ] as const;
 const STEPS_MS = [1_800_000, 86_400_000] as const;
+/** Outlasts the steps, because an expiry would write them to the log. */
+const STEPPED_DURATION_MS = 25_000;
 const SLOW_SYNCS_MS = [300, 1_200] as const;
 
 const ROUNDS = 4;
@@ -159,9 +162,7 @@ export class OutageRun extends OperatorScenario {
       await this.#awaitService();
       spared?.start();
     };
-    await this.#setTtlsAndDelays('stepped');
-    // The expiry of the short ones would write the step to the log.
-    await this.operator.pause(DURATIONS_MS[1] + MARGIN_MS);
+    await this.#setTtlAndDelay('stepped', STEPPED_DURATION_MS);
     const syncMs = draws.chance(50) ? draws.pick(SLOW_SYNCS_MS) : 0;
     const slowDown = () =>
       syncMs === 0 ? [] : nodes.map((node) => impairDisk(node, { syncMs: { minMs: syncMs, maxMs: syncMs } }));
@@ -176,6 +177,14 @@ export class OutageRun extends OperatorScenario {
         else leader?.transferLeadership(draws.pick(nodes.filter((node) => node !== leader)).id);
         break;
       }
+      case 'forward during a partition':
+        repairs = slowDown();
+        this.#begin('partition', 0, []);
+        await this.operator.pause(2 * this.#electionMs);
+        setErrors(stepMs);
+        await this.operator.pause(draws.pick(OUTAGES_MS));
+        this.network.conditions.setBlocked([]);
+        break;
       case 'forward before a full stop':
         repairs = slowDown();
         setErrors(stepMs);
@@ -184,7 +193,7 @@ export class OutageRun extends OperatorScenario {
         break;
       case 'back and forth between boots':
         await reboot(-stepMs);
-        await this.#setTtlsAndDelays('behind');
+        await this.#setTtlAndDelay('behind', STEPPED_DURATION_MS);
         repairs = slowDown();
         if (draws.chance(50)) await reboot(-stepMs / 2);
         await reboot(0);
@@ -249,19 +258,17 @@ export class OutageRun extends OperatorScenario {
     return this.kernel.now();
   }
 
-  async #setTtlsAndDelays(name: string): Promise<void> {
-    for (const forMs of DURATIONS_MS) {
-      const key = `${name}/${forMs}`;
-      await this.#track('ttl', forMs, () => this.#db.put(key, '', { ttlMs: forMs }).then(() => key));
-      await this.#track('delay', forMs, async () => {
-        const { id } = await this.#db.queue('parked').push('', { delayMs: forMs });
-        return delayedKeyOf('parked', id);
-      });
-    }
+  async #setTtlAndDelay(name: string, forMs: number): Promise<void> {
+    const key = `${name}/${forMs}`;
+    await this.#track('ttl', forMs, () => this.#db.put(key, '', { ttlMs: forMs }).then(() => key));
+    await this.#track('delay', forMs, async () => {
+      const { id } = await this.#db.queue('parked').push('', { delayMs: forMs });
+      return delayedKeyOf('parked', id);
+    });
   }
 
   async #setDeadlines(name: string): Promise<void> {
-    await this.#setTtlsAndDelays(name);
+    for (const forMs of DURATIONS_MS) await this.#setTtlAndDelay(name, forMs);
     await this.#pushForOneTime(name, this.draws.pick([150, ...DURATIONS_MS]));
     const forMs = this.draws.pick(DURATIONS_MS.slice(1, 3));
     await this.#track('dedupId', forMs, async () => {
