@@ -6,6 +6,7 @@ import { planCluster, startCluster } from '../../support/cluster.ts';
 import { withFaults } from '../../support/faults/with-faults.ts';
 import { waitFor } from '../../support/harness/wait-for.ts';
 import { untilLevel } from '../../support/versions/cluster-report.ts';
+import { quorate } from '../cli/cli-process.ts';
 
 const TTL_MS = 3_000;
 const HOUR_MS = 3_600_000;
@@ -118,14 +119,15 @@ describe('a key and a job of an hour keep their time', { tags: ['cc'] }, () => {
       },
     ],
     [
-      'if three clocks are corrected just before the leader fails',
+      'if three clocks are corrected five seconds before a transfer',
       3,
       -HOUR_MS / 2,
       async (cluster) => {
-        const leader = await cluster.leader();
-        await cluster.pause(leader);
         await stepClocks(cluster, HOUR_MS / 2);
-        await leader.kill9();
+        // By then the nodes have read each other's clocks, but no periodic entry is due.
+        const untilMs = performance.now() + 5_000;
+        await waitFor('five seconds', () => performance.now() > untilMs || undefined);
+        expect(await quorate(['transfer', '--endpoints', cluster.endpoints])).toMatchObject({ code: 0 });
       },
     ],
     [
