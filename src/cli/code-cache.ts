@@ -48,7 +48,7 @@ function cacheFileOf(program: string, args: readonly string[]): string | undefin
   const { env, execArgv, execPath, geteuid, version } = process;
   if (geteuid === undefined || env['NODE_DISABLE_COMPILE_CACHE'] !== undefined) return undefined;
   const dir = path.join(tmpdir(), `quorate-code-cache-${geteuid()}`);
-  if (!fs.existsSync(dir)) fs.mkdirSync(dir, { mode: 0o700 });
+  attempt(() => fs.mkdirSync(dir, { mode: 0o700 }));
   const stats = fs.lstatSync(dir);
   if (!stats.isDirectory() || !isPrivate(stats)) return undefined;
   // Unlike the modification time, which npm and tar set, `ctime` differs after every change to a file.

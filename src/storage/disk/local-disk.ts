@@ -241,9 +241,8 @@ async function ensureDirectoryDurably(dir: string): Promise<void> {
   } catch (error) {
     if (errorCodeOf(error) === 'EEXIST') return;
     const parent = path.dirname(dir);
-    if (errorCodeOf(error) !== 'ENOENT' || parent === dir || (await listDirectory(parent)) !== null) {
-      throw toUnusableDirectoryError(dir, error);
-    }
+    if (errorCodeOf(error) !== 'ENOENT' || parent === dir) throw toUnusableDirectoryError(dir, error);
+    // Another node may create any of these directories meanwhile, so only the second attempt decides.
     await ensureDirectoryDurably(parent);
     await mkdir(dir, PRIVATE_DIRECTORY_MODE).catch((again: unknown) => {
       if (errorCodeOf(again) !== 'EEXIST') throw toUnusableDirectoryError(dir, again);
