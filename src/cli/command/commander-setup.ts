@@ -2,12 +2,18 @@
  * Configures Commander, the library that parses arguments. Quorate prints errors and sets the exit code
  * itself.
  */
-import { Command, type CommanderError, type ErrorOptions, type ParseOptionsResult } from 'commander';
+import {
+  Command,
+  type CommanderError,
+  type ErrorOptions,
+  type HelpContext,
+  type ParseOptionsResult,
+} from 'commander';
 
 import type { SettingKind } from '../../server/config/setting-kinds.ts';
 import { errorWithHint, invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import type { Io } from '../terminal/io.ts';
-import { findCommand } from './command-words.ts';
+import { argumentAt, findCommand } from './command-words.ts';
 import { rejectMisleadingPaths } from './misleading-paths.ts';
 import { rejectEmptyValues, rejectShiftedWords } from './omitted-values.ts';
 import { isOptionName, isPlainWord, lacksSecret } from './secrets.ts';
@@ -44,6 +50,11 @@ class CheckedCommand extends Command {
     const parsed = super.parseOptions(words);
     this.#argumentCount = parsed.operands.length;
     return parsed;
+  }
+
+  override outputHelp(context?: HelpContext | ((text: string) => string)): void {
+    rejectHelpFlagAsArgument(this);
+    super.outputHelp(context as HelpContext);
   }
 
   /** Appends a suggestion in Commander's format, from which `toUsageError` makes the hint. */
@@ -92,6 +103,25 @@ class CheckedCommand extends Command {
     const isName = !this.#lacksSecret && /^[\w.-]{1,20}$/u.test(word);
     return didYouMean([`${this.name()} ${flag} ${isName ? word : '…'}`]);
   }
+}
+
+/**
+ * Throws INVALID_ARGUMENT if a help flag may be one of several arguments, as in `put flag -h`. The help would
+ * exit with 0, and a script would take that for a successful write.
+ */
+function rejectHelpFlagAsArgument(command: Command): void {
+  const { args, registeredArguments } = command;
+  const words = args.filter((word) => isHelpFlag(word) || !/^-./u.test(word));
+  const at = words.findIndex(isHelpFlag);
+  const argument = argumentAt(command, at);
+  if (at < 0 || words.length < 2 || argument === undefined) return;
+  if (words.length > registeredArguments.length && !registeredArguments.at(-1)?.variadic) return;
+  const hint = 'use -- before a value that starts with a dash; for help, omit the other arguments';
+  throw invalidArgumentError(`${words[at]} is in the place of ${argument.name()}`, hint);
+}
+
+function isHelpFlag(word: string): boolean {
+  return word === '-h' || word === '--help';
 }
 
 function didYouMean(names: readonly string[]): string | null {

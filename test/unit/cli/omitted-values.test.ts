@@ -88,6 +88,19 @@ describe('in all commands', () => {
     expect(accepted).toEqual([]);
   }, 60_000);
 
+  test('a help or version flag among several arguments is a usage error', async () => {
+    const accepted: string[] = [];
+    for (const { path, command } of COMMANDS) {
+      const { flags, args } = validLineOf(command);
+      if (args.length < 2) continue;
+      for (const line of args.flatMap((_, at) => ['-h', '--help', '-V'].map((flag) => args.with(at, flag)))) {
+        const words = [...path, ...flags, ...line];
+        if ((await runCli(words, fakeIo())) !== 2) accepted.push(words.join(' '));
+      }
+    }
+    expect(accepted).toEqual([]);
+  }, 60_000);
+
   // Before adding to this list, check what the command does if an unset variable drops the value.
   test('a value is optional only if its omission overwrites and deletes nothing', () => {
     const optional = COMMANDS.flatMap(({ path, command: { registeredArguments, options } }) =>
@@ -152,6 +165,12 @@ test.each([
     '',
     '--access-token requires a value, but is followed by --if-absent',
   ],
+  ['put k -h', '', '-h is in the place of VALUE\nhint: use -- before a value that starts with a dash'],
+  ['put k --help --if-absent', '', '--help is in the place of VALUE'],
+  ['put -h v', '', '-h is in the place of KEY'],
+  ['put k -V', '', 'unknown option'],
+  ['increment k -h', '', '-h is in the place of N'],
+  ['lock job ls -l -h', '', '-h is in the place of COMMAND'],
   ['delete', '', 'requires one of KEY, --prefix PREFIX and --all'],
   ['delete --prefix --all', '', '--prefix requires a value'],
   ['delete --prefix=', '', '--prefix is empty'],
@@ -180,6 +199,15 @@ test.each([
   expect(err).toContain(problem);
   expect({ code, revision: store.revision }).toEqual({ code: 2, revision: 3 });
 });
+
+test.each(['put -h', 'put --help', 'put --help --all', 'put --timeout 1s -h', 'put k v --help', 'get k -h'])(
+  '%s prints the help',
+  async (line) => {
+    const io = fakeIo();
+    expect(await runCli(line.split(' '), io)).toBe(0);
+    expect(io.captured.out()).toContain('Usage: quorate');
+  },
+);
 
 test('put writes an empty value with --allow-empty, and a flag takes any value after =', async () => {
   await using store = await StoreNode.start();
