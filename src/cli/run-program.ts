@@ -4,6 +4,7 @@ import { type Command, CommanderError } from 'commander';
 import { shellQuote } from '../base/printable.ts';
 import { PACKAGE_VERSION } from '../server/host/package-files.ts';
 import { QuorateError } from '../wire/errors.ts';
+import { FINISH_UPGRADE } from '../wire/messages/failure-to-error.ts';
 import { stripUrlCredentials } from '../wire/names/endpoints.ts';
 import { RESTORE_ONCE_HINT } from '../wire/restore-hints.ts';
 import { withClient } from './command/client-flags.ts';
@@ -75,7 +76,8 @@ export async function runProgram(addCommands: AddCommands, argv: readonly string
 async function withLocalNodeHint(error: QuorateError, command: Command, io: Io): Promise<QuorateError> {
   const { hint = UNAVAILABLE_HINT } = error.details;
   const isUnreachable =
-    error.code === 'PROTOCOL_MISMATCH' || (error.code === 'UNAVAILABLE' && hint === UNAVAILABLE_HINT);
+    (error.code === 'PROTOCOL_MISMATCH' && !error.message.endsWith(FINISH_UPGRADE)) ||
+    (error.code === 'UNAVAILABLE' && hint === UNAVAILABLE_HINT);
   const flags = command.opts();
   if (!isUnreachable || !('endpoints' in flags) || flags['endpoints'] !== undefined) return error;
   const local = await (await import('./cluster/local-node.ts')).localNodeHint(io.env);

@@ -1,7 +1,7 @@
 /** The actions of `history` and `revert`. */
 import type { Db, KeyVersion, RevertOptions } from '../../client/index.ts';
 import { bytesToJson } from '../../wire/bytes/json-bytes.ts';
-import { errorWithHint } from '../../wire/errors.ts';
+import { errorWithHint, QuorateError } from '../../wire/errors.ts';
 import type { CommandContext } from '../command/context.ts';
 import { bytesToPrintableText } from '../terminal/bytes-to-text.ts';
 import type { OutputRow } from '../terminal/output.ts';
@@ -21,7 +21,11 @@ export async function printHistory(
   const { db, out, printNotice } = context;
   const { versions, more, compactRevision } = await db.history(key, { limit, maxRevision });
   const oldest = versions.at(-1);
-  if (oldest === undefined) throw keyNotFoundError(key);
+  if (oldest === undefined) {
+    throw (maxRevision ?? Infinity) < compactRevision
+      ? compactedError(compactRevision)
+      : keyNotFoundError(key);
+  }
   const revisions = versions.map(({ revision }) => revision);
   const agesMs = await fetchRevisionAgesMs(context, out.format === 'raw' ? [] : revisions);
   await out.printMany(
@@ -53,13 +57,22 @@ async function beforeLastChange(
   db: Db,
   key: string,
 ): Promise<{ readonly revision: number; readonly conditions: RevertOptions }> {
-  const [last, previous] = (await db.history(key, { limit: 2 })).versions;
+  const { versions, compactRevision } = await db.history(key, { limit: 2 });
+  const [last, previous] = versions;
   if (last === undefined) throw keyNotFoundError(key);
   if (previous === undefined) {
+    // Only the put that created the key may have had no predecessor.
+    if (last.entry?.version !== 1 && compactRevision > 0) throw compactedError(compactRevision);
     const hint = 'use quorate history to list versions, or quorate delete to remove the key';
     throw errorWithHint('NOT_FOUND', 'no earlier version of this key found', hint);
   }
   return { revision: previous.revision, conditions: { ifRevision: last.entry?.modRevision ?? 0 } };
+}
+
+function compactedError(compactRevision: number): QuorateError {
+  return new QuorateError('COMPACTED', `changes before revision ${compactRevision} were compacted`, {
+    details: { compactRevision },
+  });
 }
 
 function toVersionRow(key: string, { type, revision, entry }: KeyVersion, ageMs: number | null): OutputRow {

@@ -437,7 +437,7 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    *
    * @param options - The timeout and abort signal.
    * @returns `false` if the queue was already paused.
-   * @throws `PROTOCOL_MISMATCH` if the cluster is at feature level 0.3; `INVALID_ARGUMENT` from a node of 0.3.
+   * @throws `PROTOCOL_MISMATCH` if the cluster is at feature level 0.3.
    */
   async pause(options: CallOptions = {}): Promise<boolean> {
     checkArguments('call', arguments, 1);
@@ -449,7 +449,7 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    *
    * @param options - The timeout and abort signal.
    * @returns `false` if the queue was not paused.
-   * @throws `PROTOCOL_MISMATCH` if the cluster is at feature level 0.3; `INVALID_ARGUMENT` from a node of 0.3.
+   * @throws `PROTOCOL_MISMATCH` if the cluster is at feature level 0.3.
    */
   async resume(options: CallOptions = {}): Promise<boolean> {
     checkArguments('call', arguments, 1);

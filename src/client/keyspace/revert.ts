@@ -1,5 +1,6 @@
 /** Writes an earlier version of a key again. */
 import { QuorateError } from '../../wire/errors.ts';
+import { conditionError } from '../../wire/messages/failure-to-error.ts';
 import { checkInteger, type TimeoutAndSignal } from '../arguments/checked-options.ts';
 import type { Entry } from '../arguments/entry.ts';
 import { type Key, keyText } from '../arguments/keys.ts';
@@ -58,12 +59,9 @@ export async function revert(
 
 /** Throws CONFLICT, as a write with `ifRevision: expected` would. */
 export function checkRevision(key: Key, entry: Entry | undefined, expected: number): void {
-  const currentRevision = entry?.modRevision ?? 0;
-  if (currentRevision === expected) return;
-  const state = currentRevision === 0 ? 'does not exist' : `exists with revision ${currentRevision}`;
-  const name = JSON.stringify(typeof key === 'string' ? key : keyText(key));
-  const message = `condition failed: the key ${name} must have revision ${expected}, but it ${state}`;
-  throw new QuorateError('CONFLICT', message, { details: { currentRevision } });
+  if ((entry?.modRevision ?? 0) === expected) return;
+  const name = typeof key === 'string' ? key : keyText(key);
+  throw conditionError(entry, name, [{ type: 'revision', modRevision: expected }]);
 }
 
 async function readAt(
@@ -78,9 +76,8 @@ async function readAt(
     if (!QuorateError.is(error) || error.code !== 'COMPACTED') throw error;
     // The version that the key had at the compaction is still known, and `history` lists it with its old
     // revision.
-    const { compactRevision } = await keys.history(key, { ...limits(), limit: 1 });
-    const oldest = await keys.get(key, { ...limits(), atRevision: compactRevision });
-    if (oldest === undefined || oldest.modRevision > atRevision) throw error;
-    return oldest;
+    const { versions } = await keys.history(key, { ...limits(), maxRevision: atRevision, limit: 1 });
+    if (versions[0] === undefined) throw error;
+    return versions[0].entry;
   }
 }

@@ -1,6 +1,6 @@
 import { UINT53_BYTES, uint53FromHalves } from './uint53.ts';
 
-const NOTHING = new Uint8Array(0);
+const NOTHING = /* @__PURE__ */ new Uint8Array(0);
 
 /**
  * Stands in place of the 2-byte length of a key that has this many bytes or more. A 4-byte length follows.

@@ -39,7 +39,6 @@ const FLAG_RANGE = 2;
 const FLAG_REVERSE = 4;
 const FLAG_KEYS_ONLY = 8;
 const FLAG_COUNT_ONLY = 16;
-const FLAGS_SCAN = FLAG_RANGE | FLAG_REVERSE | FLAG_KEYS_ONLY | FLAG_COUNT_ONLY;
 
 const OPERAND = {
   value: 1,
@@ -256,7 +255,7 @@ function readKey({ reader, limits }: TxnDecodeContext): DecodeOutcome<Bytes> {
 
 function readScan(source: TxnDecodeContext): DecodeOutcome<ScanQuery> {
   const flags = source.reader.byte();
-  if ((flags | FLAGS_SCAN) !== FLAGS_SCAN) {
+  if ((flags & ~(FLAG_RANGE | FLAG_REVERSE | FLAG_KEYS_ONLY | FLAG_COUNT_ONLY)) !== 0) {
     return decodeFailure('INVALID_ARGUMENT', 'a scan has unknown flags');
   }
   const range = readRange(source, (flags & FLAG_RANGE) !== 0);

@@ -84,3 +84,16 @@ test('revert writes an earlier version again, unless the key has changed', async
     await expect(db.revert('k', before.revision)).rejects.toMatchObject({ code: 'COMPACTED' });
   });
 });
+
+test('after all history is compacted, revert finds only the current version', async () => {
+  await withStore(async (db) => {
+    const old = await db.put('k', 'old');
+    const current = await db.put('k', 'new');
+    const { revision } = await db.put('other', '');
+    await db.compact(revision + 1);
+    await expect(db.revert('k', old.revision)).rejects.toMatchObject({ code: 'COMPACTED' });
+    await expect(db.revert('absent', old.revision)).rejects.toMatchObject({ code: 'COMPACTED' });
+    expect(await db.revert('k', current.revision)).toMatchObject({ type: 'put' });
+    expect((await db.get('k'))?.text()).toBe('new');
+  });
+});
