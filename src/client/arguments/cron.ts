@@ -78,15 +78,24 @@ export function nextOccurrenceMs({ cron, timezone }: CheckedCronSpec, afterMs: n
   try {
     next = new Cron(cron, { ...CRONER_OPTIONS, timezone }).nextRun(new Date(afterMs));
   } catch (error) {
-    const message = messageOf(error).replace(/^Cron\w+: /u, '');
-    // croner's own texts would offer a seventh field, or complain about the month of a pattern from AWS.
+    const detail = explainSyntaxError(cron, messageOf(error));
+    // croner would complain about the month of a pattern from AWS.
     const hasYear = /\?|\d{4}/u.test(cron) && /^(?:\S+\s+){5,6}(?:\*\)?$|\d{4})/u.test(cron.trim());
-    const detail = message.includes(' parts') ? 'it must have 5 or 6 fields' : message;
     const reason = hasYear ? `${detail} (a year field, as in AWS or Quartz, is not supported)` : detail;
     throw invalidArgumentError(`invalid cron pattern "${cron}": ${reason}`, PATTERN_HINT);
   }
   if (next === null) throw invalidArgumentError(`the cron pattern "${cron}" never matches`, PATTERN_HINT);
   return next.getTime();
+}
+
+/** Replaces those of croner's messages that offer a seventh field, or do not say what to write. */
+function explainSyntaxError(cron: string, message: string): string {
+  if (message.includes(' parts')) return 'it must have 5 or 6 fields';
+  // The L of `FRIL`, the last Friday, is no part of the name.
+  const [name] = /\b[a-z]{3}(?!l\b)[a-z]+/iu.exec(cron) ?? [];
+  return name !== undefined && message.includes('stand alone')
+    ? `use ${name.slice(0, 3).toUpperCase()} for ${name}`
+    : message.replace(/^Cron\w+: /u, '');
 }
 
 /**

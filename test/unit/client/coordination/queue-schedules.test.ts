@@ -493,6 +493,10 @@ test.each([
 test.each<[string, unknown, string]>([
   ['s', { cron: '0 3 * *' }, 'invalid cron pattern "0 3 * *": it must have 5 or 6 fields'],
   ['s', { cron: '61 * * * *' }, 'Invalid value for minute: 61'],
+  ['s', { cron: '0 9 * * monday' }, 'use MON for monday'],
+  ['s', { cron: '0 9 * * Tues-Thurs' }, 'use TUE for Tues'],
+  ['s', { cron: '0 9 * * FRIL,sunday' }, 'use SUN for sunday'],
+  ['s', { cron: '0 9 1 jan,april *' }, 'use APR for april'],
   ['s', { cron: '0 0 30 2 *' }, 'never matches'],
   ['s', { cron: '0 0 0 1 1 * 2030' }, 'invalid cron pattern'],
   ['s', { cron: '2030-01-01T00:00:00' }, 'cron must be a cron pattern'],
