@@ -13,3 +13,17 @@ test('a flood of warnings hides neither another error code nor the warnings of t
   warn(new Error('later'));
   expect(emitted.slice(9)).toEqual(['job', expect.stringContaining('suppressed'), 'lock', 'later']);
 });
+
+test.each([
+  new QuorateError('TIMEOUT', 'lock', { outcome: 'unknown', details: { hint: 'retry' } }),
+  Object.assign(new Error('skipped'), { name: 'QuorateWarning', code: 'SCHEDULE_SKIPPED', detail: '  at' }),
+])('the warning that announces the suppression keeps the fields of a $name', (warning) => {
+  const emitted: Error[] = [];
+  const warn = rateLimitedWarnings({ now: () => 0, warn: (each) => void emitted.push(each) });
+  for (let count = 0; count < 12; count += 1) warn(warning);
+  expect(emitted).toHaveLength(11);
+  expect({ ...emitted[10] }).toEqual({ ...warning });
+  expect(QuorateError.is(emitted[10])).toBe(QuorateError.is(warning));
+  expect(emitted[10]?.message).toContain('suppressed');
+  expect(warning.message).not.toContain('suppressed');
+});
