@@ -112,6 +112,15 @@ export const startProblemSchema = fields({
   hint: v.nullable(v.string()),
 });
 
+const loopbackNameSchema = fields({
+  /** The name, its address, and the port that other hosts cannot reach. */
+  message: v.string(),
+  /** How to fix the problem. */
+  hint: v.string(),
+});
+
+export type LoopbackName = v.InferOutput<typeof loopbackNameSchema>;
+
 export const statusSchema = fields({
   /** The node ID. */
   id: v.string(),
@@ -453,6 +462,8 @@ export const statusSchema = fields({
   ),
   /** Whether the node runs with the `insecure` setting. */
   insecure: v.boolean(),
+  /** The host names that the node listens on and that resolve to loopback. Absent before Quorate 0.5. */
+  loopbackNames: v.exactOptional(list(loopbackNameSchema)),
   /** The access rules that this node last applied; null until it has the cluster's state. */
   access: v.nullable(
     fields({

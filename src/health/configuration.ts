@@ -2,12 +2,14 @@
  * Finds problems in how the cluster is operated: versions, settings, hosts, certificates, access and backups.
  */
 
+import { describeLoopbackNames } from '../admin/loopback-names.ts';
 import { formatDuration } from '../base/format.ts';
 import { isNodejsTooOld, MIN_NODEJS_VERSION } from '../base/nodejs-version.ts';
 import { shellQuote } from '../base/printable.ts';
 import { isLoopback } from '../wire/names/networks.ts';
 import type { Finding } from './finding-causes.ts';
 import type { HealthCheckInput, RespondingNode } from './health-check-input.ts';
+import { statusesOf } from './report.ts';
 import { DEMO_CLUSTER_NAME, renewalHint } from './suggested-commands.ts';
 import { threshold } from './thresholds.ts';
 
@@ -60,6 +62,17 @@ export function checkSharedHosts({ present, size }: HealthCheckInput): readonly 
   }
   const what = `${nodes.join(', ')} are all on ${host}: if that host fails, the cluster loses quorum. Run each node on a separate host`;
   return [{ cause: 'single-host', nodes, what, command: null }];
+}
+
+export function checkLoopbackNames({ report }: HealthCheckInput): readonly Finding[] {
+  return statusesOf(report.nodes).flatMap((status) =>
+    describeLoopbackNames(status).map((what) => ({
+      cause: 'loopback-name',
+      nodes: [status.id],
+      what,
+      command: null,
+    })),
+  );
 }
 
 export function checkInsecureAccess({ responding }: HealthCheckInput): readonly Finding[] {

@@ -12,6 +12,7 @@ import {
   checkClientCredentials,
   checkDrills,
   checkInsecureAccess,
+  checkLoopbackNames,
   checkNodejsHooks,
   checkNodejsVersion,
   checkSettingsMatch,
@@ -92,6 +93,7 @@ const CHECKS: readonly ((facts: HealthCheckInput) => readonly Finding[])[] = [
   checkNodejsHooks,
   checkNodejsVersion,
   checkSharedHosts,
+  checkLoopbackNames,
   checkInsecureAccess,
   checkBackupDirectory,
   checkBackups,
@@ -135,7 +137,8 @@ function runChecks(facts: HealthCheckInput): readonly Finding[] {
   }
   const waiting = checkInitialized(report);
   const rejected = checkRejectedNodes(facts);
-  if (waiting.length > 0) return [...waiting, ...rejected, ...checkCertificates(facts)];
+  if (waiting.length > 0)
+    return [...waiting, ...rejected, ...checkCertificates(facts), ...checkLoopbackNames(facts)];
   const found = CHECKS.flatMap((check) => check(facts));
   return [
     ...rejected,

@@ -262,6 +262,10 @@ const TABLE = {
     meaning: 'The system clock of a node is out of sync with the other nodes.',
   },
   'config-mismatch': { level: 'warning', meaning: 'A cluster-wide setting differs between nodes.' },
+  'loopback-name': {
+    level: 'warning',
+    meaning: 'A node listens on a host name that resolves to loopback, so other hosts cannot connect to it.',
+  },
   'single-host': {
     level: 'warning',
     meaning: 'The failure of a single host would cause quorum loss.',

@@ -24,6 +24,7 @@ export { isOutOfDescriptors } from './disk/descriptor-retry.ts';
 export { LOCAL_DISK, readAccessFile } from './disk/local-disk.ts';
 export { type NodeRun, recordNodeStart } from './disk/runs-file.ts';
 export { ScratchFile } from './disk/scratch-file.ts';
+export { checkWebAssembly } from './level-files/check-webassembly.ts';
 export { openLog } from './log/log-opening.ts';
 export {
   type IncomingSnapshot,

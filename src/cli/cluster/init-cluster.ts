@@ -1,6 +1,7 @@
 /** Sends `init` to one of the endpoints, after it has checked that none of them belongs to a cluster. */
 
 import { withOutcome } from '../../admin/failures.ts';
+import { withLoopbackHint } from '../../admin/loopback-names.ts';
 import { type ResponseOf, ROUTES } from '../../admin/routes.ts';
 import { systemClock } from '../../base/system-clock.ts';
 import { sleep } from '../../base/wait.ts';
@@ -54,7 +55,10 @@ export async function initCluster(
     if (isOver || !TRANSIENT_CODES.has(result.code)) {
       throw mayHaveBootstrapped
         ? withOutcome(result, 'unknown', result.details.hint ?? ROUTES.init.unknownHint)
-        : result;
+        : withLoopbackHint(
+            result,
+            responses.flatMap(({ status }) => status ?? []),
+          );
     }
     await sleep(systemClock, RETRY_DELAY_MS);
   }

@@ -1,5 +1,6 @@
 /** `init`: bootstraps a cluster, waits for its first leader, and prints the result. */
 
+import { describeLoopbackNames } from '../../admin/loopback-names.ts';
 import type { NodeStatus } from '../../admin/status.ts';
 import { systemClock } from '../../base/system-clock.ts';
 import { pollUntil } from '../../base/wait.ts';
@@ -41,6 +42,7 @@ export async function runInit({
   const notes = statuses.flatMap(({ id, phase, waitingFor }) =>
     phase === 'serving' ? [] : `${id} is ${phase}: ${waitingFor}`,
   );
+  notes.push(...statuses.flatMap(describeLoopbackNames));
   if (!statuses.some(hasLeader)) {
     notes.push('no endpoint reports a leader; run quorate doctor to find the cause');
   }

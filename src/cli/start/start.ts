@@ -12,8 +12,7 @@ import { createLogger } from '../../server/host/json-logger.ts';
 import { PACKAGE_VERSION } from '../../server/host/package-files.ts';
 import type { RunningNode } from '../../server/node/node.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { type Endpoint, formatEndpoint } from '../../wire/names/endpoints.ts';
-import { isLoopback } from '../../wire/names/networks.ts';
+import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import type { ExitCode } from '../terminal/exit-codes.ts';
 import type { Io } from '../terminal/io.ts';
 import { isJournal } from '../terminal/journal.ts';
@@ -69,8 +68,6 @@ async function runNode(
   parent?.onPartition((peers) => node.isolateFrom(peers));
   const client = formatEndpoint(node.clientAddress);
   const peer = settings.standalone === true ? null : formatEndpoint(node.peerAddress);
-  warnIfResolvedToLoopback(log, '--client', settings.clientListen.host, node.clientAddress);
-  warnIfResolvedToLoopback(log, '--peer', settings.peerListen.host, node.peerAddress);
   log.info({ client, peer, waitingFor: node.status().waitingFor }, 'listening');
   const out = createLogger({ id: node.id, logLevel: 'info' }, io.stdout, isJournal(io.stdout, io.env));
   const readying = node.ready.then(() =>
@@ -130,18 +127,6 @@ async function startNodeWithRetries(
 function ignoreStdoutErrors({ stdout }: Io, log: Logger): void {
   stdout.removeAllListeners('error');
   stdout.on('error', ({ message }) => log.warn({ reason: message }, 'failed to write the ready line'));
-}
-
-/**
- * Debian maps a host's own name to 127.0.1.1. This is not an error, because all peers and clients may be
- * local.
- */
-function warnIfResolvedToLoopback(log: Logger, flag: string, host: string, bound: Endpoint): void {
-  if (isLoopback(host) || !isLoopback(bound.host)) return;
-  log.warn(
-    { hint: `map ${host} to an external address in /etc/hosts, or set ${flag} 0.0.0.0:${bound.port}` },
-    `${host} resolves to the loopback address ${bound.host}, so other hosts cannot connect to port ${bound.port}`,
-  );
 }
 
 function logSettings(settings: NodeSettings, log: Logger): void {

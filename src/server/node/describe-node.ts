@@ -1,7 +1,13 @@
 /** Builds the status of a node (`/v1/status`). */
 import { createHash } from 'node:crypto';
 
-import type { MemberStatus, NodeCondition, NodeStatus, TablesStatus } from '../../admin/status.ts';
+import type {
+  LoopbackName,
+  MemberStatus,
+  NodeCondition,
+  NodeStatus,
+  TablesStatus,
+} from '../../admin/status.ts';
 import type { Millis } from '../../base/clock.ts';
 import type { ValueStorageStats } from '../../kv/rows/value-blocks.ts';
 import type { RaftStatus } from '../../raft/status.ts';
@@ -39,6 +45,7 @@ export interface StatusSources extends NodeCondition {
   readonly peers: Peers | null;
   readonly recentEvents: Pick<RecentEvents, 'links' | 'leaders' | 'incidents'>;
   readonly restarts: NodeRun['restarts'];
+  readonly loopbackNames: readonly LoopbackName[];
   readonly startProblems: NodeStatus['startProblems'];
   readonly authenticator: Pick<Authenticator, 'expiringCredentials' | 'failures'>;
   readonly connections: number;
@@ -127,6 +134,7 @@ export function describeNode(sources: StatusSources): NodeStatus {
     copies,
     forks: sources.peers === null ? [] : [...sources.peers.forks.list, ...sources.peers.peerPoller.alarms],
     insecure: settings.insecure,
+    loopbackNames: sources.loopbackNames,
     access: accessStatus(sources.access),
     certificateValidMs: started.machine.certificateValidMs?.() ?? null,
     unauthenticated: Object.fromEntries(sources.authenticator.failures.counts),

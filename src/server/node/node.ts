@@ -10,7 +10,7 @@
  * if a disk operation fails, or if an invariant is broken.
  */
 
-import type { NodeCondition, NodeStatus } from '../../admin/status.ts';
+import type { LoopbackName, NodeCondition, NodeStatus } from '../../admin/status.ts';
 import type { SurvivorReport } from '../../admin/survivor-report.ts';
 import { AWAITS_INIT, type OpenConnection } from '../../api/connection.ts';
 import type { SenderIdentity } from '../../kv/contract/principal.ts';
@@ -33,6 +33,7 @@ import { PeerRouter } from '../cluster/peer-router.ts';
 import { Peers } from '../cluster/peers.ts';
 import type { PeersDeps } from '../cluster/peers-deps.ts';
 import { withBoundPorts } from '../config/bound-ports.ts';
+import { findLoopbackNames } from '../config/loopback-names.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import type { LoopEvent } from '../contract/loop-types.ts';
 import { FailoverRecorder } from '../event-log/failover-recorder.ts';
@@ -258,6 +259,10 @@ export class RunningNode {
 
   get peerAddress(): Endpoint {
     return this.#boundListeners.peer.address;
+  }
+
+  get loopbackNames(): readonly LoopbackName[] {
+    return this.#listeners === null ? [] : findLoopbackNames(this.#settings, this);
   }
 
   /**
@@ -604,6 +609,7 @@ export class RunningNode {
       peers: this.#peers,
       recentEvents: this.#recentEvents,
       restarts: this.#run?.restarts ?? [],
+      loopbackNames: this.loopbackNames,
       startProblems: this.#nextStart?.problems,
       authenticator: this.#protocols.authenticator,
       connections: this.#clients.port.count,

@@ -1,6 +1,6 @@
 import { MIN_NODEJS_VERSION } from '../../base/nodejs-version.ts';
 import { systemClock } from '../../base/system-clock.ts';
-import { recordNodeStart } from '../../storage/index.ts';
+import { checkWebAssembly, recordNodeStart } from '../../storage/index.ts';
 import { findBrokenHooks } from '../../transport/index.ts';
 import { findMisleadingPath } from '../../wire/bytes/misleading-text.ts';
 import { checkNodejsVersion } from '../../wire/check-nodejs-version.ts';
@@ -32,8 +32,9 @@ export interface OpenOptions {
  *
  * Rejects with ADDRESS_IN_USE, DATA_LOCKED, DATA_DIR_UNUSABLE, WRONG_NODE, WRONG_CLUSTER, FORMAT_UNSUPPORTED
  * or CORRUPT. Rejects with CONFIG_INVALID if the configured peers differ from the cluster's initial members,
- * if a certificate is wrong, or if Node.js is too old. Rejects with RESOURCE_UNAVAILABLE if an address, a host
- * name or a file is not usable yet; call it again later. After a rejection nothing is left open.
+ * if a certificate is wrong, or if Node.js is too old or lacks WebAssembly. Rejects with RESOURCE_UNAVAILABLE
+ * if an address, a host name or a file is not usable yet; call it again later. After a rejection nothing is
+ * left open.
  *
  * If the disk has too little free space, this function resolves and the node waits for space. Errors in the
  * rest of the start are then reported through the node's `failed` promise.
@@ -41,12 +42,15 @@ export interface OpenOptions {
 export async function openNode(settings: NodeSettings, options: OpenOptions): Promise<RunningNode> {
   const { log } = options;
   checkNodejsVersion(process.versions.node);
+  // A new directory needs no WebAssembly, but the node could not restart.
+  checkWebAssembly();
   warnIfPathMisleads(settings, log);
   const audit = await openAuditLog(settings, options.host ?? systemHost, log);
   const machine = options.host ?? (await openMachineHost(settings, options));
   const host = { ...machine, audit };
   const node = new RunningNode(settings, log, settings.drills ? withFaults(host, settings, log) : host);
   await node.open();
+  for (const { message, hint } of node.loopbackNames) log.warn({ hint }, message);
   return node;
 }
 

@@ -1,6 +1,7 @@
 /** Starts a node inside another application, from plain options. */
 import { inspect } from 'node:util';
 
+import { withLoopbackHint } from '../../admin/loopback-names.ts';
 import type { NodeStatus } from '../../admin/status.ts';
 import { errorWithHint, invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { checkArgumentCount, checkNoOptions } from '../../wire/extra-arguments.ts';
@@ -88,7 +89,8 @@ export interface EmbeddedNode extends AsyncDisposable {
  *
  * @param options - The node settings. `QUORATE_` environment variables and configuration files are not read.
  * @throws
- * - `CONFIG_INVALID` if an option is unknown, missing or out of range, or if Node.js is too old.
+ * - `CONFIG_INVALID` if an option is unknown, missing or out of range, or if Node.js is too old or lacks
+ *   WebAssembly.
  * - `ADDRESS_IN_USE` or `DATA_LOCKED` if a port or the data directory is already in use.
  * - `WRONG_NODE` or `WRONG_CLUSTER` if the data directory belongs to another node or cluster.
  * - `DATA_DIR_UNUSABLE`, `FORMAT_UNSUPPORTED` or `CORRUPT` if the data directory cannot be used.
@@ -175,7 +177,9 @@ function toEmbeddedNode(node: RunningNode, { clientAdvertise, tls }: NodeSetting
     failed: node.failed,
     async init(options = {}) {
       checkArgumentCount(arguments, 1);
-      return await node.init(checkInitOptions(options));
+      return await node.init(checkInitOptions(options)).catch((error: unknown) => {
+        throw withLoopbackHint(error, [node.status()]);
+      });
     },
     status() {
       checkNoOptions(arguments[0]);

@@ -17,6 +17,7 @@ import { NodeFileEngine } from '../disk/file-engine.ts';
 import { listDataDirectory, listDirectory } from '../disk/local-disk.ts';
 import { acquireDirectoryLock } from '../disk/lock.ts';
 import { logDatabaseFiles, throwOrWarnOnCorruption } from '../disk/log-files.ts';
+import { checkWebAssembly } from '../level-files/check-webassembly.ts';
 import { type DatabaseContents, type FileCorruption, readDatabase } from '../level-files/read-database.ts';
 import { OfflineEngine } from './offline-engine.ts';
 
@@ -34,6 +35,7 @@ export class OfflineDirectory implements DirectoryHandle, AsyncDisposable {
 
   /** Locks and opens the directory. Rejects with DATA_LOCKED while a node uses the directory. */
   static async open(dir: string): Promise<OfflineDirectory> {
+    checkWebAssembly();
     const absolute = path.resolve(dir);
     return new OfflineDirectory(absolute, await acquireDirectoryLock(path.join(absolute, LOG_DIRECTORY)));
   }
