@@ -137,8 +137,9 @@ function runChecks(facts: HealthCheckInput): readonly Finding[] {
   }
   const waiting = checkInitialized(report);
   const rejected = checkRejectedNodes(facts);
-  if (waiting.length > 0)
+  if (waiting.length > 0) {
     return [...waiting, ...rejected, ...checkCertificates(facts), ...checkLoopbackNames(facts)];
+  }
   const found = CHECKS.flatMap((check) => check(facts));
   return [
     ...rejected,

@@ -54,7 +54,8 @@ class CheckedCommand extends Command {
 
   override outputHelp(context?: HelpContext | ((text: string) => string)): void {
     rejectHelpFlagAsArgument(this);
-    super.outputHelp(context as HelpContext);
+    // The function is a deprecated overload, which Quorate does not use.
+    super.outputHelp(typeof context === 'function' ? undefined : context);
   }
 
   /** Appends a suggestion in Commander's format, from which `toUsageError` makes the hint. */

@@ -153,8 +153,9 @@ export function conditionError(
   conditions: readonly Condition[],
 ): QuorateError {
   let state = current ? `exists with revision ${current.modRevision}` : 'does not exist';
-  if (current && conditions.some(({ type }) => type === 'version'))
+  if (current && conditions.some(({ type }) => type === 'version')) {
     state += ` and version ${current.version}`;
+  }
   const required = conditions.map(describeCondition).join(' and ');
   const expectation = required && `${JSON.stringify(key)} must ${required}, but it `;
   return new QuorateError('CONFLICT', `condition failed: the key ${expectation}${state}`, {

@@ -22,7 +22,7 @@ test.each([
   const warn = rateLimitedWarnings({ now: () => 0, warn: (each) => void emitted.push(each) });
   for (let count = 0; count < 12; count += 1) warn(warning);
   expect(emitted).toHaveLength(11);
-  expect({ ...emitted[10] }).toEqual({ ...warning });
+  expect(Object.entries(emitted[10] ?? {})).toEqual(Object.entries(warning));
   expect(QuorateError.is(emitted[10])).toBe(QuorateError.is(warning));
   expect(emitted[10]?.message).toContain('suppressed');
   expect(warning.message).not.toContain('suppressed');
