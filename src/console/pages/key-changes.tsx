@@ -20,14 +20,20 @@ export function KeyChanges({ params }: Pick<PageAddress, 'params'>): VNode {
   const { db } = useSession();
   const { prefix = '' } = params;
   const until = Number(params['until'] ?? 0);
+  const skip = Number(params['skip'] ?? 0);
   const includeInternal = params['internal'] === 'true';
   const toggleInternal = (): void => {
-    location.hash = linkTo('keys', { ...params, internal: includeInternal ? undefined : 'true' });
+    // The number of listed changes is valid only for the same set of keys.
+    location.hash = linkTo('keys', {
+      ...params,
+      skip: undefined,
+      internal: includeInternal ? undefined : 'true',
+    });
   };
   const live = useLiveQuery(
-    (signal) => readRecentChanges(db, { prefix, until, includeInternal }, signal),
+    (signal) => readRecentChanges(db, { prefix, until, skip, includeInternal }, signal),
     { watch: { prefix } },
-    [prefix, until, String(includeInternal)],
+    [prefix, until, skip, String(includeInternal)],
   );
   return (
     <>
@@ -41,13 +47,13 @@ export function KeyChanges({ params }: Pick<PageAddress, 'params'>): VNode {
         )}
       </div>
       <LoadingBoundary live={live} subject="key">
-        {({ changes, from, hasOlder }) => (
+        {({ changes, from, next }) => (
           <>
             <Changes changes={changes} prefix={prefix} />
-            <p class="quiet">Since revision {formatCount(from)}. Bulk writes are only partially listed.</p>
+            <p class="quiet">Since revision {formatCount(from)}.</p>
             <Pager
-              first={until > 0 ? linkTo('keys', { ...params, until: undefined }) : null}
-              next={hasOlder ? linkTo('keys', { ...params, until: String(from - 1) }) : null}
+              first={until > 0 ? linkTo('keys', { ...params, until: undefined, skip: undefined }) : null}
+              next={next && linkTo('keys', { ...params, until: String(next.until), skip: String(next.skip) })}
             />
           </>
         )}

@@ -13,7 +13,7 @@ import {
   type TextDraft,
   type ValueDraft,
 } from '../store/drafts.ts';
-import { isJson, tryDecodeText } from '../store/values.ts';
+import { isJson, looksLikeJson, tryDecodeText } from '../store/values.ts';
 import { EscapedName, hiddenCharactersIn } from './text.tsx';
 
 interface FieldProps<Draft = ValueDraft> {
@@ -112,10 +112,6 @@ function toTextDraft(bytes: Uint8Array): ValueDraft {
     throw new Error('the value is not text. To replace it, clear the field first');
   }
   return bytesToDraft(bytes);
-}
-
-function looksLikeJson(text: string): boolean {
-  return /^\s*[[{]/u.test(text);
 }
 
 function BytesNotice({

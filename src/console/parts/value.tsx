@@ -6,7 +6,7 @@ import { useMemo } from 'preact/hooks';
 import { formatSize } from '../../base/format.ts';
 import { lineEndNames } from '../store/drafts.ts';
 import { MAX_DISPLAY_CHARACTERS, toDisplayValue } from '../store/values.ts';
-import { cutBefore, escapeHiddenCharacters } from './text.tsx';
+import { containsJson, cutBefore, escapeValue } from './text.tsx';
 
 /** The limits of a comparison: the characters of each value, the time, and the lines that are shown. */
 const DIFF = { characters: 2_000_000, timeoutMs: 200, lines: 400, lineCharacters: 1_000, context: 3 };
@@ -25,7 +25,7 @@ export function ValueView({ bytes }: { readonly bytes: Uint8Array }): VNode {
     return (
       <>
         <pre class={`value ${kind.toLowerCase()}`} tabindex={0} aria-label="Value">
-          {kind === 'JSON' ? highlight(text) : escapeHiddenCharacters(text)}
+          {kind === 'JSON' ? highlight(text) : escapeValue(text)}
         </pre>
         <p class="quiet">
           {kind}
@@ -46,10 +46,10 @@ export function ValueView({ bytes }: { readonly bytes: Uint8Array }): VNode {
 
 function highlight(json: string): readonly VNode[] {
   return json.split(JSON_TOKEN).map((part, index) => {
-    if (index % 2 === 0) return <>{escapeHiddenCharacters(part)}</>;
+    if (index % 2 === 0) return <>{escapeValue(part)}</>;
     return (
       <span class={part.endsWith(':') ? 'field' : part.startsWith('"') ? 'string' : 'literal'}>
-        {escapeHiddenCharacters(part)}
+        {escapeValue(part, true)}
       </span>
     );
   });
@@ -75,25 +75,28 @@ export function DiffView({
   before,
   after,
 }: Readonly<Record<'before' | 'after', Uint8Array | undefined>>): VNode {
-  return useMemo(
-    () => (
+  return useMemo(() => {
+    const isJson = [before, after].some(
+      (bytes) => bytes !== undefined && containsJson(toDisplayValue(bytes).text),
+    );
+    return (
       <div class="diff" tabindex={0} role="group" aria-label="Diff">
         {compare(before, after).map(({ kind, text, from }) => (
           <div class={kind}>
             <b>{SIGNS[kind]}</b>
             <span>
               {from > 0 && <mark>…</mark>}
-              {escapeHiddenCharacters(
+              {escapeValue(
                 text.slice(cutBefore(text, from), cutBefore(text, from + DIFF.lineCharacters)),
+                isJson,
               )}
               {text.length > from + DIFF.lineCharacters && <mark>…</mark>}
             </span>
           </div>
         ))}
       </div>
-    ),
-    [before, after],
-  );
+    );
+  }, [before, after]);
 }
 
 function compare(before: Uint8Array | undefined, after: Uint8Array | undefined): readonly DiffLine[] {

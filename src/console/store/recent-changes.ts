@@ -13,10 +13,16 @@ export interface RecentChange {
   readonly revision: number;
 }
 
-export interface RecentChangesQuery {
-  readonly prefix: string;
+/** Where a page begins. One revision may have more changes than fit on a page. */
+export interface ChangePosition {
   /** The last revision to look at; 0 means the current one. */
   readonly until: number;
+  /** How many changes of that revision the earlier pages have listed. */
+  readonly skip: number;
+}
+
+export interface RecentChangesQuery extends ChangePosition {
+  readonly prefix: string;
   /** Whether a wide prefix covers the keys of locks and queues. */
   readonly includeInternal: boolean;
 }
@@ -26,8 +32,8 @@ export interface RecentChanges {
   readonly changes: readonly RecentChange[];
   /** The first revision that was looked at. */
   readonly from: number;
-  /** Whether the store still has older revisions. */
-  readonly hasOlder: boolean;
+  /** The start of the next page; null if the store has nothing older. */
+  readonly next: ChangePosition | null;
 }
 
 /** A watch also carries the values, so one replay reads at most this many writes. */
@@ -46,28 +52,34 @@ const PROGRESS_MS = 100;
  */
 export async function readRecentChanges(
   db: Db,
-  { prefix, until, includeInternal }: RecentChangesQuery,
+  { prefix, until, skip, includeInternal }: RecentChangesQuery,
   signal: AbortSignal,
 ): Promise<RecentChanges> {
   const { revision } = await db.getWithMetadata(prefix || '/', { signal });
   const range = prefixRange(rangeBoundBytes(prefix));
   // A single watch would receive the writes of a busy queue, and only then drop them.
   const parts = visibleSubranges(range, includeInternal ? [] : hiddenRangesOf(range));
-  const changes: RecentChange[] = [];
+  // One more change than the page holds shows where the next page begins.
+  const limit = skip + MAX_CHANGES + 1;
+  let changes: readonly RecentChange[] = [];
   let last = until > 0 ? Math.min(until, revision) : revision;
   let oldest = 1;
   let step = REPLAYED_WRITES;
   let growth = GROWTH;
-  for (let count = 0; count < MAX_REPLAYS && last >= oldest && changes.length < ENOUGH_CHANGES; count += 1) {
+  for (
+    let count = 0;
+    count < MAX_REPLAYS && last >= oldest && changes.length < skip + ENOUGH_CHANGES;
+    count += 1
+  ) {
     const from = Math.max(oldest, last - step + 1);
     try {
-      const found = await Promise.all(parts.map((part) => replay(db, { part, from, last }, signal)));
+      const found = await Promise.all(parts.map((part) => replay(db, { part, from, last, limit }, signal)));
       if (!found.every((each) => each !== null)) {
         // Halving from here on finds the end of those writes.
         step = last - from + 1;
         growth = 1 / 2;
       } else {
-        changes.push(...found.flat().toSorted((a, b) => b.revision - a.revision));
+        changes = changes.concat(found.flat().toSorted((a, b) => b.revision - a.revision));
         last = from - 1;
       }
       step = Math.max(REPLAYED_WRITES, Math.ceil(step * growth));
@@ -78,13 +90,31 @@ export async function readRecentChanges(
       oldest = compacted;
     }
   }
-  return pageOf(changes.slice(0, MAX_CHANGES), last + 1, last >= oldest);
+  const page = changes.slice(skip, skip + MAX_CHANGES);
+  const following = changes[skip + MAX_CHANGES];
+  if (following === undefined) {
+    return { changes: page, from: last + 1, next: last >= oldest ? { until: last, skip: 0 } : null };
+  }
+  const listed = skip + MAX_CHANGES - changes.findIndex((each) => each.revision === following.revision);
+  return {
+    changes: page,
+    from: following.revision + (listed === 0 ? 1 : 0),
+    next: { until: following.revision, skip: listed },
+  };
+}
+
+interface Replay {
+  readonly part: KeyRange;
+  readonly from: number;
+  readonly last: number;
+  /** The number of changes to return at most. */
+  readonly limit: number;
 }
 
 /** Returns the newest changes of these revisions; null if they have more than `REPLAYED_WRITES` writes. */
 async function replay(
   db: Db,
-  { part, from, last }: { readonly part: KeyRange; readonly from: number; readonly last: number },
+  { part, from, last, limit }: Replay,
   signal: AbortSignal,
 ): Promise<readonly RecentChange[] | null> {
   let changes: readonly RecentChange[] = [];
@@ -95,20 +125,12 @@ async function replay(
   )) {
     if (revision > last) break;
     if (events.length > 0 && writes.add(revision).size > REPLAYED_WRITES) return null;
-    const added = events.slice(0, MAX_CHANGES).map(({ key, entry }): RecentChange => {
+    const added = events.slice(0, limit).map(({ key, entry }): RecentChange => {
       const type = entry === undefined ? 'Deleted' : entry.version === 1 ? 'Created' : 'Modified';
       return { key, type, revision };
     });
-    changes = [...added, ...changes].slice(0, MAX_CHANGES);
+    changes = [...added, ...changes].slice(0, limit);
     if (revision === last) break;
   }
   return changes;
-}
-
-/** A full page ends at its oldest change, so that the next page continues there. */
-function pageOf(changes: readonly RecentChange[], from: number, hasOlder: boolean): RecentChanges {
-  const oldest = changes[MAX_CHANGES - 1];
-  return oldest === undefined
-    ? { changes, from, hasOlder }
-    : { changes, from: oldest.revision, hasOlder: oldest.revision > 1 };
 }

@@ -25,10 +25,15 @@ export function toDisplayValue(bytes: Uint8Array, limit = MAX_DISPLAY_CHARACTERS
   return { kind, text: text.slice(0, limit + OVERHANG) };
 }
 
+/** Whether the text begins like a JSON object or array. It may be invalid or truncated. */
+export function looksLikeJson(text: string): boolean {
+  return /^\s*[[{]/u.test(text);
+}
+
 /** Whether the text is a JSON object or array. */
 export function isJson(text: string): boolean {
   try {
-    return /^\s*[[{]/u.test(text) && JSON.parse(text) !== null;
+    return looksLikeJson(text) && JSON.parse(text) !== null;
   } catch {
     return false;
   }

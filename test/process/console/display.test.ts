@@ -3,6 +3,7 @@
  * @module-tag chromium
  * @module-tag long
  */
+import type { Page } from 'playwright-core';
 import { expect, test } from 'vitest';
 
 import { checkLayout, click, goTo, PHONE, waitForText } from './browser.ts';
@@ -124,5 +125,74 @@ test('a malformed address gets a message that names the parameter', async () => 
   ] as const) {
     await goTo(page, view);
     await waitForText(page, message);
+  }
+});
+
+test('the pages of recent changes continue inside a revision', async () => {
+  const { db } = shared;
+  // The keys of queues are hidden, and lie between these two prefixes.
+  const keysOf = (name: string, count: number): string[] =>
+    Array.from({ length: count }, (_, at) => `${at % 2 === 0 ? 'bulk' : 'übrig'}/${name}/${at}`);
+  const bulks = [keysOf('small', 30), keysOf('medium', 90), keysOf('large', 120)];
+  for (const keys of bulks) await db.txn({ do: keys.map((key) => ({ put: key, value: '' })) });
+  await db.delete({ prefix: 'bulk/' });
+  await db.delete({ prefix: 'übrig/' });
+  const page = await shared.open('keys?tab=changes');
+  const seen: string[] = [];
+  for (;;) {
+    await page.getByText('Since revision').waitFor();
+    const rows = await page.locator('.list tbody tr').allTextContents();
+    seen.push(...rows.flatMap((row) => /^(?:bulk|übrig)\/.*(?:Created|Deleted)/u.exec(row)?.[0] ?? []));
+    const next = page.locator('.details').getByRole('link', { name: 'Next page' });
+    if ((await next.count()) === 0) break;
+    const href = await next.getAttribute('href');
+    await next.click();
+    await page.locator(`.details a[href="${href}"]`).waitFor({ state: 'detached' });
+  }
+  await checkLayout(page, 'changes-last-page');
+  const expected = bulks.flat().flatMap((key) => [`${key}Created`, `${key}Deleted`]);
+  expect(seen.toSorted()).toEqual(expected.toSorted());
+});
+
+/** Returns the words in the order in which an element displays them: by line, and from left to right. */
+async function displayOrder(page: Page, selector: string, words: readonly string[]): Promise<unknown> {
+  await waitForText(page, words[0] ?? '', selector);
+  return await page.evaluate(`{
+    const walker = document.createTreeWalker(document.querySelector('${selector}'), NodeFilter.SHOW_TEXT);
+    const found = [];
+    while (walker.nextNode()) {
+      for (const word of ${JSON.stringify(words)}) {
+        const at = walker.currentNode.data.indexOf(word);
+        if (at < 0) continue;
+        const range = new Range();
+        range.setStart(walker.currentNode, at);
+        range.setEnd(walker.currentNode, at + word.length);
+        found.push({ word, box: range.getBoundingClientRect() });
+      }
+    }
+    const compare = (a, b) => (Math.abs(a.y - b.y) > 8 ? a.y - b.y : a.x - b.x);
+    found.toSorted((a, b) => compare(a.box, b.box)).map(({ word }) => word);
+  }`);
+}
+
+test('Persian text reorders neither the JSON nor the key around it', async () => {
+  const words = ['نام', 'علی', 'سن', '42', 'پیام', 'دنیا', 'سلام'];
+  // A sentence still runs from right to left.
+  const json = '{"نام":"علی","سن":42,"پیام":"سلام دنیا!"}';
+  const path = ['کاربران', 'مریم', '17'];
+  await shared.db.put(path.join('/'), json);
+  await shared.db.put('json-lines', `${json}\n{}`);
+  await shared.db.queue('persian').push(json);
+  const page = await shared.open('');
+  for (const [name, view, selector, expected] of [
+    ['value', `keys?key=${path.join('/')}`, '.value', words],
+    ['key', `keys?key=${path.join('/')}`, '.details h2', path],
+    ['diff', `keys?key=${path.join('/')}&tab=history`, '.diff', words],
+    ['lines', 'keys?key=json-lines', '.value.text', words],
+    ['job', 'queues?queue=persian', '.list', words],
+  ] as const) {
+    await goTo(page, view);
+    expect.soft(await displayOrder(page, selector, expected), name).toEqual(expected);
+    await checkLayout(page, `persian-${name}`);
   }
 });
