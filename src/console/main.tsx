@@ -12,12 +12,12 @@ import { LocksPage } from './pages/locks.tsx';
 import { LoginForm } from './pages/login.tsx';
 import { QueuesPage } from './pages/queues.tsx';
 import { FeedbackArea, useFeedback } from './parts/feedback.tsx';
-import { SessionContext } from './parts/live.ts';
+import { SessionContext, useLiveQuery } from './parts/live.ts';
 import { OutageNotice } from './parts/outage-notice.tsx';
 import { EscapedName } from './parts/text.tsx';
 import { discardQuestion, type UnsavedEdit, UnsavedEditContext } from './parts/unsaved-edit.tsx';
 import { findMalformedParameter, linkTo, type PageAddress, parseAddress } from './store/address.ts';
-import { type ConsoleSession, isLoginRejected, openSession } from './store/session.ts';
+import { type ConsoleSession, isLoginRejected, openSession, refreshPermissions } from './store/session.ts';
 import { StatusIcon } from './views/summary-view.tsx';
 
 const PAGES: readonly {
@@ -39,11 +39,14 @@ type LoginState = ConsoleSession | 'opening' | 'needsLogin' | 'ended';
 function Console(): VNode | null {
   const [session, setSession] = useState<LoginState>('opening');
   const unsaved = useRef<UnsavedEdit['current']>(null);
+  /** The user to whom the unsaved edit belongs; null if the cluster has needed no login so far. */
   const lastUser = useRef<string | null>(null);
   const end = (ended: ConsoleSession | null): void =>
     setSession((current) => {
       // A late response must not end the next login.
       if (ended === null || current !== ended) return current;
+      // The user of a client certificate may have become known only after the session opened.
+      lastUser.current = ended.permissions.user ?? lastUser.current;
       return ended.permissions.user === null ? 'needsLogin' : 'ended';
     });
   const logIn = async (login: LoginCredentials | null): Promise<boolean> => {
@@ -51,9 +54,8 @@ function Console(): VNode | null {
     setSession(opened ?? 'needsLogin');
     if (opened === null) return false;
     // One user does not get to see the draft of another.
-    const user = opened.permissions.user ?? lastUser.current;
-    if (user !== (lastUser.current ?? user)) unsaved.current = null;
-    lastUser.current = user;
+    if (lastUser.current !== null && lastUser.current !== opened.permissions.user) unsaved.current = null;
+    lastUser.current = opened.permissions.user;
     return true;
   };
   const logOut = (): void => {
@@ -105,6 +107,7 @@ function Frame({
       void db.close();
     };
   }, [session]);
+  useLiveQuery(() => refreshPermissions(session), 'poll', []);
   const { page, params } = parseAddress(location.hash);
   const current = PAGES.find(({ path }) => path === page);
   const malformed = findMalformedParameter(params);

@@ -15,14 +15,16 @@ export class HealthMonitor {
   readonly cluster: ClusterTracker;
   readonly history = new EventHistory();
   readonly #nodes: NodeHttpClient;
+  readonly #mayObserve: () => boolean;
   /** The members with a request in flight. A slow node is not polled again before it has responded. */
   readonly #inFlight = new Set<string | null>();
   /** The address through which the last status of each member came. */
   readonly #via = new Map<string, string>();
   #changed: (() => void) | null = null;
 
-  constructor(nodes: NodeHttpClient) {
+  constructor(nodes: NodeHttpClient, mayObserve: () => boolean) {
     this.#nodes = nodes;
+    this.#mayObserve = mayObserve;
     // Any process may have taken over a last known address, and only TLS would detect that.
     this.cluster = new ClusterTracker({ usesLastAddresses: !nodes.sendsPlaintextCredentials });
   }
@@ -94,12 +96,8 @@ export class HealthMonitor {
   /** `id` is null for the node that served the page. */
   async #pollNode(id: string | null): Promise<void> {
     const { cluster } = this;
-    // Each request that the login may not make would be recorded in the audit log. Any login may make this one,
-    // which fails when the login ends.
-    if (cluster.needsToken) {
-      await this.read(null, 'ages', { revisions: '0' });
-      return;
-    }
+    // Each request that the login may not make would be recorded in the audit log.
+    if (cluster.needsToken && !this.#mayObserve()) return;
     const fromMs = Date.now();
     const response = await this.read(id, 'status', {});
     const period = { fromMs, untilMs: Date.now() };

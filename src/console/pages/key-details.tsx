@@ -11,6 +11,7 @@ import { useLiveQuery, useSession } from '../parts/live.ts';
 import { Pager } from '../parts/table.tsx';
 import { EscapedName } from '../parts/text.tsx';
 import { useRevisionTimes } from '../parts/times.ts';
+import { useUnsavedEdit } from '../parts/unsaved-edit.tsx';
 import { DiffView, ValueView } from '../parts/value.tsx';
 import { linkTo, type PageAddress } from '../store/address.ts';
 import { readOptions } from '../store/session.ts';
@@ -34,6 +35,8 @@ export function KeyDetails({ name, params }: Props): VNode {
     [name],
   );
   const shown = live.value?.entry;
+  // An edit stays visible if the user loses the permission to write or read the key.
+  const unsaved = useUnsavedEdit();
   const owner = parseWaitQueue(name);
   const heading = useRef<HTMLHeadingElement>(null);
   useEffect(() => heading.current?.focus(), []);
@@ -58,7 +61,7 @@ export function KeyDetails({ name, params }: Props): VNode {
         <h2 ref={heading} tabindex={-1}>
           <EscapedName text={name} limit={4_096} />
         </h2>
-        {!permissions.mayWrite(name) && <span class="state">Read only</span>}
+        {live.value !== undefined && !permissions.mayWrite(name) && <span class="state">Read only</span>}
         {shown !== undefined && tab !== 'edit' && permissions.mayWrite(name) && (
           <>
             <a class="button" href={link('edit')}>
@@ -87,7 +90,7 @@ export function KeyDetails({ name, params }: Props): VNode {
       <LoadingBoundary live={live}>
         {({ entry }) => {
           if (tab === 'history') return <History name={name} params={params} current={entry} />;
-          if (tab === 'edit' && permissions.mayWrite(name)) {
+          if (tab === 'edit' && (permissions.mayWrite(name) || unsaved !== undefined)) {
             return <KeyEditor name={name} entry={entry} list={list} />;
           }
           if (entry !== undefined) {
@@ -111,6 +114,9 @@ export function KeyDetails({ name, params }: Props): VNode {
           );
         }}
       </LoadingBoundary>
+      {unsaved !== undefined && live.value === undefined && live.error !== undefined && (
+        <KeyEditor name={name} entry={unsaved.base} list={list} />
+      )}
     </>
   );
 }

@@ -2,11 +2,18 @@
 import type { VNode } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 
+import { compareKeys } from '../../client/arguments/keys.ts';
 import { type Entry, type PutOptions, QuorateError } from '../../client/exports.ts';
 import { ErrorMessage, useAction, useFeedback } from '../parts/feedback.tsx';
 import { useSession } from '../parts/live.ts';
 import { EscapedName, hiddenCharactersIn } from '../parts/text.tsx';
-import { type KeyEdit, useInterruptedEdit, useLeaveWarning } from '../parts/unsaved-edit.tsx';
+import {
+  discardQuestion,
+  type KeyEdit,
+  type SentEdit,
+  useLeaveWarning,
+  useUnsavedEdit,
+} from '../parts/unsaved-edit.tsx';
 import { DiffView } from '../parts/value.tsx';
 import { ValueField } from '../parts/value-field.tsx';
 import { linkTo, type PageAddress } from '../store/address.ts';
@@ -24,33 +31,56 @@ interface EditorProps {
 
 export function KeyEditor({ name, entry, list }: EditorProps): VNode {
   const { db } = useSession();
-  const { tell } = useFeedback();
+  const { ask, tell } = useFeedback();
   const [unchanged] = useState<KeyEdit>(() => ({
     base: entry,
     key: name ?? list['prefix'] ?? '',
     ttl: '',
     draft: bytesToDraft(entry?.valueBytes ?? new Uint8Array()),
+    unconfirmed: [],
   }));
-  const [edit, setEdit] = useState(useInterruptedEdit() ?? unchanged);
+  const [edit, setEdit] = useState(useUnsavedEdit() ?? unchanged);
   const change = (fields: Partial<KeyEdit>): void => setEdit((old) => ({ ...old, ...fields }));
-  const { base, key, ttl, draft } = edit;
-  const giveUpEdit = useLeaveWarning(edit === unchanged ? null : edit);
+  const { base, key, ttl, draft, unconfirmed } = edit;
+  const isOutdated = entry?.modRevision !== base?.modRevision;
+  const ownSave = findOwnSave(edit, entry);
+  const isSaved = edit === unchanged || (ownSave?.draft === draft && ownSave.ttl === ttl);
+  const giveUpEdit = useLeaveWarning(isSaved ? null : edit, () => setEdit(unchanged));
   const leaveTo = (shown: string | undefined): void => {
     giveUpEdit();
     location.hash = linkTo('keys', { ...list, key: shown });
   };
   const form = useRef<HTMLFormElement>(null);
   useEffect(() => form.current?.querySelector<HTMLElement>('input, textarea, button')?.focus(), []);
-  const { submit, isRunning, error } = useAction(async (submitter) => {
-    const replaced = submitter === 'overwrite' ? entry : base;
-    await db.put(key, draftToBytes(draft), optionsFor(replaced, ttl.trim())).catch((cause: unknown) => {
-      const isTaken = replaced === undefined && QuorateError.is(cause) && cause.code === 'CONFLICT';
+  const save = async (expected: Entry | undefined): Promise<void> => {
+    const bytes = draftToBytes(draft);
+    // An earlier save may have been applied after all. That is no conflict.
+    const current = unconfirmed.length === 0 ? undefined : await db.get(key);
+    const applied = findOwnSave(edit, current);
+    if (applied?.draft === draft && ttl === '') return;
+    const replaced = applied === undefined ? expected : current;
+    const options = optionsFor(replaced, ttl.trim());
+    // Recorded first, because a lost login closes the editor before the write has an outcome.
+    change({ unconfirmed: [...unconfirmed, { key, ttl, draft, bytes }] });
+    await db.put(key, bytes, options).catch((cause: unknown) => {
+      if (!QuorateError.is(cause) || cause.outcome !== 'not-applied') throw cause;
+      setEdit(edit);
+      const isTaken = replaced === undefined && cause.code === 'CONFLICT';
       throw isTaken ? new Error('the key already exists', { cause }) : cause;
     });
+  };
+  const { submit, isRunning, error } = useAction(async (submitter) => {
+    await save(submitter === 'overwrite' ? entry : base);
     tell('Key saved.');
     // The user may have gone to another page meanwhile.
     if (form.current !== null) leaveTo(key);
   });
+  const isErrorResolved =
+    QuorateError.is(error) &&
+    error.outcome === 'unknown' &&
+    ownSave !== undefined &&
+    ownSave === unconfirmed.at(-1);
+  const cancel = (): void => (isSaved ? leaveTo(name) : ask(discardQuestion(() => leaveTo(name))));
   return (
     <form ref={form} class="fields" onSubmit={submit}>
       {name === undefined && (
@@ -84,18 +114,29 @@ export function KeyEditor({ name, entry, list }: EditorProps): VNode {
       )}
       {/* Enter in a field presses the first submit button, which must not be the one that overwrites. */}
       <button type="submit" hidden />
-      {!isRunning && entry?.modRevision !== base?.modRevision && <Conflict base={base} entry={entry} />}
-      <ErrorMessage error={error} />
+      {!isRunning && isOutdated && ownSave === undefined && <Conflict base={base} entry={entry} />}
+      {!isRunning && ownSave !== undefined && (
+        <p class="notice" role="status">
+          The key now has the value that you saved.
+        </p>
+      )}
+      {!isErrorResolved && <ErrorMessage error={error} />}
       <div class="row">
         <button type="submit" class="filled" aria-busy={isRunning}>
           Save
         </button>
-        <button type="button" onClick={() => leaveTo(name)}>
+        <button type="button" onClick={cancel}>
           Cancel
         </button>
       </div>
     </form>
   );
+}
+
+/** Returns the save with an unknown outcome that accounts for the key's current value, if there is one. */
+function findOwnSave({ base, key, unconfirmed }: KeyEdit, entry: Entry | undefined): SentEdit | undefined {
+  if (entry === undefined || entry.modRevision === base?.modRevision) return undefined;
+  return unconfirmed.findLast((sent) => sent.key === key && compareKeys(sent.bytes, entry.valueBytes) === 0);
 }
 
 function Conflict({ base, entry }: Readonly<Record<'base' | 'entry', Entry | undefined>>): VNode {

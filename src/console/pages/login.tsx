@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks';
 import type { LoginCredentials } from '../data/node-http-client.ts';
 import { ErrorMessage, useAction } from '../parts/feedback.tsx';
 
-/** `logIn` resolves with whether the node has accepted the login. */
+/** `logIn` resolves with whether the node has accepted the login, and rejects if it could not check it. */
 export function LoginForm({
   logIn,
   hasEnded,
@@ -30,7 +30,7 @@ export function LoginForm({
             <img src="console/icon.svg" alt="" width={28} height={28} />
             Log in to Quorate
           </h1>
-          {hasEnded && !isRejected && (
+          {hasEnded && !isRejected && error === undefined && (
             <p class="notice warn" role="alert">
               Your login is no longer valid. Its credentials have expired or were revoked, or the access rules
               have changed.

@@ -19,7 +19,7 @@ export function useSession(): ConsoleSession {
  * finished.
  */
 export interface LiveQueryResult<T> {
-  readonly value?: T;
+  readonly value?: T | undefined;
   readonly error?: unknown;
 }
 
@@ -34,13 +34,16 @@ const MIN_PAUSE_MS = 300;
  */
 const PAUSE_FACTOR = 4;
 
-/** Loads a value now and after each trigger. `inputs` are the values that `load` and `trigger` depend on. */
+/**
+ * Loads a value now, after each trigger, and when the permissions change. `inputs` are the values that `load`
+ * and `trigger` depend on.
+ */
 export function useLiveQuery<T>(
   load: (signal: AbortSignal) => Promise<T>,
   trigger: Trigger,
   inputs: readonly (string | number)[],
 ): LiveQueryResult<T> {
-  const { db } = useSession();
+  const { db, permissions } = useSession();
   const id = JSON.stringify(inputs);
   const [state, setState] = useState<LiveQueryResult<T> & { readonly id: string }>({ id });
   useEffect(() => {
@@ -52,7 +55,7 @@ export function useLiveQuery<T>(
     };
     void follow(db, { load, trigger, report }, stop.signal);
     return () => stop.abort();
-  }, [db, id]);
+  }, [db, id, permissions.fingerprint]);
   return state.id === id ? state : {};
 }
 
@@ -79,9 +82,11 @@ async function follow<T>(db: Db, { load, trigger, report }: Follower<T>, signal:
       ]);
     } catch (error) {
       round.abort();
-      report({ error });
       // Each further rejection would be recorded in the audit log.
-      if (QuorateError.is(error) && error.code === 'PERMISSION_DENIED') return;
+      if (QuorateError.is(error) && error.code === 'PERMISSION_DENIED') {
+        return report({ error, value: undefined });
+      }
+      report({ error });
       await sleep(globalTimers, POLL_MS);
     }
     while (document.hidden && !signal.aborted) await sleep(globalTimers, MIN_PAUSE_MS);

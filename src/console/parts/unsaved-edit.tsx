@@ -12,6 +12,12 @@ export interface KeyEdit {
   readonly key: string;
   readonly ttl: string;
   readonly draft: ValueDraft;
+  /** The saves whose outcome is unknown, oldest first. */
+  readonly unconfirmed: readonly SentEdit[];
+}
+
+export interface SentEdit extends Pick<KeyEdit, 'key' | 'ttl' | 'draft'> {
+  readonly bytes: Uint8Array;
 }
 
 /** The changed edit, and the address of its editor. It outlives the editor if the login ends. */
@@ -34,17 +40,17 @@ export function discardQuestion(discard: () => void): ConfirmationRequest {
   };
 }
 
-/** Returns the edit that a lost login has interrupted at this address. */
-export function useInterruptedEdit(): KeyEdit | undefined {
+/** Returns the edit that is unsaved at this address. Its editor may be gone, as after a lost login. */
+export function useUnsavedEdit(): KeyEdit | undefined {
   const { current } = useContext(UnsavedEditContext);
   return current?.href === location.href ? current.edit : undefined;
 }
 
 /**
  * Asks before another address discards a changed edit; null stands for an unchanged one. Returns a function
- * that gives up the edit.
+ * that gives up the edit. That calls `reset`, after which the edit must count as unchanged.
  */
-export function useLeaveWarning(edit: KeyEdit | null): () => void {
+export function useLeaveWarning(edit: KeyEdit | null, reset: () => void): () => void {
   const { ask } = useFeedback();
   const unsaved = useContext(UnsavedEditContext);
   const { href } = location;
@@ -52,6 +58,7 @@ export function useLeaveWarning(edit: KeyEdit | null): () => void {
   const giveUp = (): void => {
     stop.abort();
     unsaved.current = null;
+    reset();
   };
   useLayoutEffect(() => {
     unsaved.current = edit && { href, edit };

@@ -22,16 +22,22 @@ interface Permission {
 }
 
 export class LoginPermissions {
-  readonly #principal: string;
-  readonly #permissions: readonly Permission[];
+  #principal = '';
+  #permissions: readonly Permission[] = [];
+  #fingerprint = '';
 
   /** Without a node's response, the page offers everything. */
-  constructor(
-    { principal, permissions }: ResponseOf<'permissions'> = {
-      principal: '',
-      permissions: [{ permission: 'all' }],
-    },
-  ) {
+  constructor(granted: ResponseOf<'permissions'> = { principal: '', permissions: [{ permission: 'all' }] }) {
+    this.update(granted);
+  }
+
+  /** A text that changes whenever the permissions do. */
+  get fingerprint(): string {
+    return this.#fingerprint;
+  }
+
+  update({ principal, permissions }: ResponseOf<'permissions'>): void {
+    this.#fingerprint = JSON.stringify(permissions);
     this.#principal = principal;
     this.#permissions = permissions.map(({ permission, start, end }) => ({
       permission,
@@ -45,8 +51,12 @@ export class LoginPermissions {
     return /^user:(.+)$/su.exec(this.#principal)?.[1] ?? null;
   }
 
-  has(wanted: 'snapshot' | 'all'): boolean {
+  has(wanted: 'observe' | 'snapshot' | 'all'): boolean {
     return this.#permissions.some(({ permission }) => permission === wanted || permission === 'all');
+  }
+
+  mayObserve(): boolean {
+    return this.has('observe') || this.has('snapshot');
   }
 
   mayRevokeLeaseOf(owner: string): boolean {

@@ -1,8 +1,11 @@
 /** The connections of the page to the cluster, for one login. */
+import { requestFailureKind } from '../../admin/failures.ts';
+import type { ResponseOf } from '../../admin/routes.ts';
 import { browserPlatform } from '../../client/browser-platform.ts';
 import { connectWithPlatform } from '../../client/connect.ts';
-import type { Db, ReadOptions } from '../../client/exports.ts';
+import { type Db, QuorateError, type ReadOptions } from '../../client/exports.ts';
 import { CONSOLE_CLIENT_NAME } from '../../wire/names/console-client.ts';
+import { isProxyError } from '../../wire/proxy-failures.ts';
 import { HealthMonitor } from '../data/health-monitor.ts';
 import { nodeClock } from '../data/node-clock.ts';
 import { type LoginCredentials, NodeHttpClient, ORIGIN_NODE } from '../data/node-http-client.ts';
@@ -19,19 +22,27 @@ export interface ConsoleSession {
 
 /**
  * Returns null if the node rejects the login. Calls `onEnded` if it does so later, for example after a
- * revocation.
+ * revocation. Throws if the node could not check the credentials.
  */
 export async function openSession(
   login: LoginCredentials | null,
   onEnded: () => void,
 ): Promise<ConsoleSession | null> {
-  const first = { isRejected: false };
-  const whoami = await new NodeHttpClient(login, () => (first.isRejected = true)).poll(
-    ORIGIN_NODE,
-    'permissions',
-    {},
-  );
-  if (first.isRejected) return null;
+  const nodes = new NodeHttpClient(login, onEnded);
+  let granted: ResponseOf<'permissions'> | undefined;
+  try {
+    granted = await nodes.admin.call('permissions', {}, { node: ORIGIN_NODE });
+  } catch (error) {
+    if (!QuorateError.is(error)) throw error;
+    if (error.code === 'UNAUTHENTICATED' && !isProxyError(error)) return null;
+    // Without credentials, the page opens anyway, to show what is wrong with the node.
+    if (login !== null) {
+      if (requestFailureKind(error) !== 'unreachable') throw error;
+      throw new Error('the node is unreachable; check the network connection and try again', {
+        cause: error,
+      });
+    }
+  }
   const [scheme, port] = location.protocol === 'https:' ? ['quorates', '443'] : ['quorate', '80'];
   // A proxy may serve the page under a path prefix. Characters such as `,` and `@` have a meaning in the
   // SDK's URL.
@@ -46,9 +57,27 @@ export async function openSession(
   });
   // A first call makes the client learn the other nodes while this one still runs. The views report failures.
   db.txn({ do: [] }).catch(() => {});
-  const nodes = new NodeHttpClient(login, onEnded);
-  const permissions = new LoginPermissions('json' in whoami ? whoami.json : undefined);
-  return { login, permissions, db, nodes, health: new HealthMonitor(nodes) };
+  const permissions = new LoginPermissions(granted);
+  const health = new HealthMonitor(nodes, () => permissions.mayObserve());
+  return { login, permissions, db, nodes, health };
+}
+
+/**
+ * Reads the login's permissions again, from another node if the page's own is down. Any login may make this
+ * request, so it also detects the end of a login that may not observe the cluster.
+ */
+export async function refreshPermissions({ db, nodes, permissions }: ConsoleSession): Promise<void> {
+  let response = await nodes.poll(ORIGIN_NODE, 'permissions', {});
+  // Outside the path prefix of a proxy, the page's own host may serve another application.
+  const isOtherHost = (address: string): boolean =>
+    URL.parse(`${location.protocol}//${address}`)?.host !== location.host;
+  const other = db
+    .status()
+    .endpoints.find(({ address, state }) => state === 'connected' && isOtherHost(address));
+  if ('failure' in response && response.failure !== 'locked' && other !== undefined) {
+    response = await nodes.poll(other.address, 'permissions', {});
+  }
+  if ('json' in response) permissions.update(response.json);
 }
 
 /**

@@ -1,5 +1,5 @@
 import path from 'node:path';
-import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core';
+import { type Browser, type BrowserContextOptions, chromium, type Dialog, type Page } from 'playwright-core';
 import { expect, onTestFinished } from 'vitest';
 
 import { findProgram } from '../../support/engine/system-packages.ts';
@@ -79,4 +79,17 @@ export async function checkLayout(page: Page, name: string): Promise<void> {
 
 export async function click(page: Page, name: string, within = 'main'): Promise<void> {
   await page.locator(within).getByRole('button', { name, exact: true }).first().click();
+}
+
+/** Reloads the page, and returns whether the browser has asked about unsaved changes first. */
+export async function asksBeforeUnload(page: Page): Promise<boolean> {
+  let hasAsked = false;
+  const accept = (dialog: Dialog): void => {
+    hasAsked = true;
+    void dialog.accept();
+  };
+  page.on('dialog', accept);
+  await page.reload();
+  page.off('dialog', accept);
+  return hasAsked;
 }

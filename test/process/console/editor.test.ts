@@ -6,7 +6,7 @@
 import type { Page } from 'playwright-core';
 import { expect, test } from 'vitest';
 
-import { checkLayout, click, PHONE, waitForText } from './browser.ts';
+import { asksBeforeUnload, checkLayout, click, PHONE, waitForText } from './browser.ts';
 import { shareConsole } from './shared-console.ts';
 
 const shared = shareConsole();
@@ -135,5 +135,90 @@ test('a save that fails after the user has left the editor is reported', async (
   isHeld = true;
   await click(page, 'Save');
   await click(page, 'Cancel');
+  await click(page, 'Discard', 'dialog');
   await waitForText(page, /Request failed|Outcome unknown/u, '.toast');
+});
+
+test.for(['key=reloaded&tab=edit', 'tab=new&prefix=created'])(
+  'a reload of keys?%s asks before the save, and not after it',
+  async (query) => {
+    const page = await shared.open(`keys?${query}`);
+    await page.locator('textarea').pressSequentially('mine');
+    expect(await asksBeforeUnload(page)).toBe(true);
+    await page.locator('textarea').pressSequentially('mine');
+    await save(page);
+    expect(await asksBeforeUnload(page)).toBe(false);
+  },
+);
+
+test('Cancel asks before it discards an edit, and only then', async () => {
+  await shared.db.put('canceled', 'first');
+  const page = await shared.open('keys?key=canceled&tab=edit');
+  await click(page, 'Cancel');
+  await page.getByRole('link', { name: 'Edit' }).click();
+  await page.locator('textarea').fill('mine');
+  await click(page, 'Cancel');
+  await waitForText(page, 'Discard changes?', 'dialog');
+  await checkLayout(page, 'editor-cancel');
+  await click(page, 'Cancel', 'dialog');
+  expect(await page.locator('textarea').inputValue()).toBe('mine');
+  await click(page, 'Cancel');
+  await click(page, 'Discard', 'dialog');
+  await waitForText(page, 'first', '.value');
+  expect(await asksBeforeUnload(page)).toBe(false);
+  expect(await textOf('canceled')).toBe('first');
+});
+
+/** Saves a value, and drops the node's responses until the page has given up waiting. */
+async function saveWithUnknownOutcome(page: Page, value: string): Promise<void> {
+  let isDropping = false;
+  await page.routeWebSocket(/./u, (near) => {
+    const far = near.connectToServer();
+    far.onMessage((message) => {
+      if (!isDropping) near.send(message);
+    });
+  });
+  await page.reload();
+  // The first write opens a session, which needs a response.
+  await page.locator('textarea').fill('warm-up');
+  const { hash } = new URL(page.url());
+  await save(page);
+  await page.evaluate(`location.hash = ${JSON.stringify(hash.replace('prefix=', 'prefix=second-'))}`);
+  await page.locator('textarea').fill(value);
+  isDropping = true;
+  await click(page, 'Save');
+  await waitForText(page, 'Outcome unknown');
+  isDropping = false;
+}
+
+test('a save with an unknown outcome is recognized, and not blamed on another client', async () => {
+  const page = await shared.open('keys?key=unsure&tab=edit');
+  await saveWithUnknownOutcome(page, 'mine');
+  const notice = await page.locator('form .notice', { hasNotText: 'Outcome unknown' }).innerText();
+  expect(notice).toBe('The key now has the value that you saved.');
+  expect(await page.locator('.notice.bad').count()).toBe(0);
+  await checkLayout(page, 'editor-own-save');
+  await page.locator('textarea').fill('mine, improved');
+  await save(page);
+  expect(await textOf('unsure')).toBe('mine, improved');
+});
+
+test('saving a new key again after an unknown outcome succeeds, and writes it only once', async () => {
+  const page = await shared.open('keys?tab=new&prefix=twice');
+  await saveWithUnknownOutcome(page, 'mine');
+  await waitForText(page, 'second-twice', '.tree .key');
+  await click(page, 'Save');
+  await waitForText(page, /Version|already exists/u, '.details');
+  expect(await page.locator('.details').innerText()).not.toContain('already exists');
+  expect(await shared.db.get('second-twice')).toMatchObject({ version: 1 });
+});
+
+test('a change by another client after a save with an unknown outcome is still a conflict', async () => {
+  const page = await shared.open('keys?key=overtaken&tab=edit');
+  await saveWithUnknownOutcome(page, 'mine');
+  await shared.db.put('overtaken', 'theirs');
+  await waitForText(page, /Another client has changed.*theirs/su);
+  await click(page, 'Save');
+  await waitForText(page, 'Nothing was written');
+  expect(await textOf('overtaken')).toBe('theirs');
 });

@@ -166,3 +166,103 @@ test("with access rules, the demo's console asks for a login, and outlives the l
   await waitForText(page, '2 of 3 nodes available', 'header');
   await shell.exit();
 });
+
+test('a login that the node could not check is not accepted, and shows no draft', async () => {
+  await using cluster = await startCluster({ nodes: 1 });
+  const setPassword = await requirePasswords(cluster.endpoints);
+  const page = await openPage(browser, `http://${cluster.nodes[0]?.client}/#/keys?key=app/a&tab=edit`);
+  await logIn(page, 'ada', 'first-word');
+  await page.locator('textarea').fill('my draft');
+  await setPassword('second-word');
+  await waitForText(page, LOGIN_ENDED);
+
+  await page.context().setOffline(true);
+  await logIn(page, 'root', 'root-word');
+  await waitForText(page, 'the node is unreachable', '.login');
+  await checkLayout(page, 'login-offline');
+  await page.context().setOffline(false);
+  await logIn(page, 'ada', 'second-word');
+  expect(await page.locator('textarea').inputValue()).toBe('my draft');
+});
+
+test('after too many failed logins, the form stays and says so', async () => {
+  await using cluster = await startCluster({ nodes: 1 });
+  await requirePasswords(cluster.endpoints);
+  const page = await openPage(browser, `http://${cluster.nodes[0]?.client}/`);
+  await waitForText(page, 'Log in to Quorate');
+  for (let attempt = 0, status = 0; status !== 429; attempt += 1) {
+    const response = page.waitForResponse('**/v1/permissions');
+    await logIn(page, 'ada', `typo-${attempt}`);
+    status = (await response).status();
+    if (status === 401) await waitForText(page, 'Invalid credentials');
+  }
+  await waitForText(page, 'too many failed logins', '.login');
+  await checkLayout(page, 'login-throttled');
+});
+
+test('logging out after a save asks no question', async () => {
+  await using cluster = await startCluster({ nodes: 1 });
+  await requirePasswords(cluster.endpoints);
+  const page = await openPage(browser, `http://${cluster.nodes[0]?.client}/#/keys?key=app/a&tab=edit`);
+  await logIn(page, 'ada', 'first-word');
+  await page.locator('textarea').fill('saved');
+  await click(page, 'Save');
+  await waitForText(page, 'saved', '.value');
+  await click(page, 'Log out', 'header');
+  expect(await page.locator('dialog, .login').innerText()).toContain('Log in to Quorate');
+});
+
+/** Replaces the permissions of `ada` in a cluster without TLS. */
+async function grant(endpoints: string, permissions: string): Promise<void> {
+  const asRoot = ['--endpoints', endpoints, '--user', 'root:root-word'];
+  await run(['access', 'apply', '-', ...asRoot], `user ada ${permissions}\nuser client use app/*`);
+}
+
+test('buttons, values and the health page follow changed rules, and a draft survives them', async () => {
+  await using cluster = await startCluster({ nodes: 1 });
+  const { endpoints } = cluster;
+  await run(['put', 'shared', 'for all', '--endpoints', endpoints]);
+  await requirePasswords(endpoints);
+  const page = await openPage(browser, `http://${cluster.nodes[0]?.client}/#/keys?key=shared`);
+  await logIn(page, 'ada', 'first-word');
+  await waitForText(page, 'Permission denied');
+  await grant(endpoints, 'read shared');
+  await waitForText(page, /Read only.*for all/su, '.details');
+  await grant(endpoints, 'use app/*');
+  await waitForText(page, 'Permission denied');
+  expect(await page.locator('.value').count()).toBe(0);
+
+  await grant(endpoints, 'use shared');
+  await page.getByRole('link', { name: 'Edit' }).click();
+  await page.locator('textarea').fill('my draft');
+  await grant(endpoints, 'read shared');
+  await waitForText(page, 'Read only', '.state');
+  expect(await page.locator('textarea').inputValue()).toBe('my draft');
+  await grant(endpoints, 'use app/*');
+  await waitForText(page, 'Permission denied');
+  expect(await page.locator('textarea').inputValue()).toBe('my draft');
+  await checkLayout(page, 'rules-draft');
+  await grant(endpoints, 'use shared');
+  await page.locator('.notice.bad').waitFor({ state: 'detached' });
+  await click(page, 'Save');
+  await waitForText(page, 'my draft', '.value');
+
+  await goTo(page, '');
+  await waitForText(page, 'Go to your keys');
+  await grant(endpoints, 'observe snapshot');
+  await page.getByRole('button', { name: 'Back up' }).waitFor();
+  await grant(endpoints, 'use app/*');
+  await waitForText(page, 'Go to your keys');
+});
+
+test("permissions follow changed rules after the page's own node has stopped", async () => {
+  await using cluster = await startCluster();
+  await requirePasswords(cluster.endpoints);
+  const [home] = cluster.nodes;
+  const page = await openPage(browser, `http://${home?.client}/#/keys?key=app/a`);
+  await logIn(page, 'ada', 'first-word');
+  await waitForText(page, 'create it');
+  await home?.kill9();
+  await grant(cluster.endpoints, 'read app/*');
+  await waitForText(page, 'Read only', '.state');
+});
