@@ -68,9 +68,6 @@ export async function openSession(
  */
 export async function refreshPermissions({ db, nodes, permissions }: ConsoleSession): Promise<void> {
   let response = await nodes.poll(ORIGIN_NODE, 'permissions', {});
-  // Outside the path prefix of a proxy, the page's own host may serve another application.
-  const isOtherHost = (address: string): boolean =>
-    URL.parse(`${location.protocol}//${address}`)?.host !== location.host;
   const other = db
     .status()
     .endpoints.find(({ address, state }) => state === 'connected' && isOtherHost(address));
@@ -92,6 +89,11 @@ export function isLoginRejected({ db, login, permissions }: ConsoleSession): boo
     endpoints.some(({ failure }) => failure?.code === 'UNAUTHENTICATED') &&
     !endpoints.some(({ state }) => state === 'connected')
   );
+}
+
+/** Outside the path prefix of a proxy, the page's own host may serve another application. */
+function isOtherHost(address: string): boolean {
+  return URL.parse(`${location.protocol}//${address}`)?.host !== location.host;
 }
 
 function percentEncode(character: string): string {

@@ -128,11 +128,13 @@ test('a malformed address gets a message that names the parameter', async () => 
   }
 });
 
+/** Returns keys on both sides of the hidden keys of queues, so that separate watches read them. */
+function keysOf(name: string, count: number): readonly string[] {
+  return Array.from({ length: count }, (_, at) => `${at % 2 === 0 ? 'bulk' : 'übrig'}/${name}/${at}`);
+}
+
 test('the pages of recent changes continue inside a revision', async () => {
   const { db } = shared;
-  // The keys of queues are hidden, and lie between these two prefixes.
-  const keysOf = (name: string, count: number): string[] =>
-    Array.from({ length: count }, (_, at) => `${at % 2 === 0 ? 'bulk' : 'übrig'}/${name}/${at}`);
   const bulks = [keysOf('small', 30), keysOf('medium', 90), keysOf('large', 120)];
   for (const keys of bulks) await db.txn({ do: keys.map((key) => ({ put: key, value: '' })) });
   await db.delete({ prefix: 'bulk/' });
