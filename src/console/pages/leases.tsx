@@ -6,7 +6,7 @@ import type { LeaseState } from '../../client/exports.ts';
 import { formatCount } from '../data/format.ts';
 import { LoadingBoundary, useFeedback } from '../parts/feedback.tsx';
 import { useLiveQuery, useSession } from '../parts/live.ts';
-import { Pager, Table } from '../parts/table.tsx';
+import { noneListed, Pager, Table } from '../parts/table.tsx';
 import { EscapedName } from '../parts/text.tsx';
 import { linkTo, type PageAddress } from '../store/address.ts';
 import { takeFirstItems } from '../store/key-listing.ts';
@@ -31,7 +31,7 @@ function AllLeases({ skip }: { readonly skip: number }): VNode {
       <LoadingBoundary live={live}>
         {({ items, more }) => (
           <>
-            <LeaseTable leases={items.slice(skip)} />
+            <LeaseTable leases={items.slice(skip)} isFirstPage={skip === 0} />
             <Pager
               first={skip === 0 ? null : linkTo('leases')}
               next={more ? linkTo('leases', { skip: String(skip + PAGE_LEASES) }) : null}
@@ -61,7 +61,7 @@ function OneLease({ id }: { readonly id: string }): VNode {
             </p>
           ) : (
             <>
-              <LeaseTable leases={[lease]} />
+              <LeaseTable leases={[lease]} isFirstPage />
               <h3>{lease.keyCount > KEYS_SHOWN ? 'Attached keys (partial list)' : 'Attached keys'}</h3>
               <ul>
                 {lease.keys.slice(0, KEYS_SHOWN).map((key) => (
@@ -80,17 +80,30 @@ function OneLease({ id }: { readonly id: string }): VNode {
   );
 }
 
-function LeaseTable({ leases }: { readonly leases: readonly LeaseState[] }): VNode {
+function LeaseTable({
+  leases,
+  isFirstPage,
+}: {
+  readonly leases: readonly LeaseState[];
+  readonly isFirstPage: boolean;
+}): VNode {
   const { db, permissions } = useSession();
   const { ask } = useFeedback();
   const revoke = ({ id, keyCount }: LeaseState): void =>
     ask({
       title: `Revoke lease ${id}?`,
       body: (
-        <p>
-          This deletes the attached keys (currently {formatCount(keyCount)}) and releases any locks held with
-          the lease.
-        </p>
+        <>
+          <p>
+            {/* The count is also 0 for a login that may not read the keys. */}
+            This deletes the attached keys{keyCount > 0 && ` (currently ${formatCount(keyCount)})`} and
+            releases any locks held with the lease.
+          </p>
+          <p>
+            If the lease belongs to a queue worker, its running jobs fail. Each is retried, or moves to the
+            dead-letter queue if this was its last attempt. The handlers may keep running.
+          </p>
+        </>
       ),
       verb: 'Revoke',
       isDestructive: true,
@@ -104,7 +117,7 @@ function LeaseTable({ leases }: { readonly leases: readonly LeaseState[] }): VNo
       label="Leases"
       rows={leases}
       idOf={({ id }) => String(id)}
-      empty="No leases."
+      empty={noneListed('leases', { isFirstPage })}
       columns={{
         Lease: ({ id }) => <a href={linkTo('leases', { id: String(id) })}>{String(id)}</a>,
         Owner: ({ principal }) => <EscapedName text={principal} />,

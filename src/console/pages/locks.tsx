@@ -8,7 +8,7 @@ import { formatCount } from '../data/format.ts';
 import { ClientLabel } from '../parts/client-label.tsx';
 import { LoadingBoundary, useFeedback } from '../parts/feedback.tsx';
 import { useLiveQuery, useSession } from '../parts/live.ts';
-import { Pager, PrefixForm, Table } from '../parts/table.tsx';
+import { noneListed, Pager, PrefixForm, Table } from '../parts/table.tsx';
 import { EscapedName } from '../parts/text.tsx';
 import { useRevisionTimes } from '../parts/times.ts';
 import { linkTo, type PageAddress } from '../store/address.ts';
@@ -56,17 +56,18 @@ function LocksOfKind({ kind, title, prefix, after }: KindProps): VNode {
     .flatMap(({ holders }) => holders.map(({ token }) => token))
     .slice(0, PAGE_LOCKS);
   const times = useRevisionTimes(tokens);
+  const held = kind === 'semaphore' ? 'permit' : kind;
   const release = ({ name, waiting }: Lock, { label, token }: Holder): void =>
     ask({
       title: (
         <>
-          Release the {kind} <EscapedName text={name} />?
+          Release {kind === 'semaphore' && 'a permit of '}the {kind} <EscapedName text={name} />?
         </>
       ),
       body: (
         <>
           <p>
-            The {kind} will be taken from <ClientLabel label={label} />, and{' '}
+            The {held} will be taken from <ClientLabel label={label} />, and{' '}
             {waiting[0] === undefined ? (
               'it will become available'
             ) : (
@@ -85,8 +86,8 @@ function LocksOfKind({ kind, title, prefix, after }: KindProps): VNode {
       verb: 'Release',
       isDestructive: true,
       act: async () => {
-        if (await db.forceRelease(name, token, { kind })) return `The ${kind} was released.`;
-        throw new Error(`${kind} not released: fencing token ${token} is stale`);
+        if (await db.forceRelease(name, token, { kind })) return `The ${held} was released.`;
+        throw new Error(`the ${held} is no longer held with fencing token ${token}`);
       },
     });
   return (
@@ -99,7 +100,7 @@ function LocksOfKind({ kind, title, prefix, after }: KindProps): VNode {
               label={title}
               rows={items.flatMap((lock) => lock.holders.map((holder) => ({ lock, holder })))}
               idOf={({ lock, holder }) => `${holder.token} ${lock.name}`}
-              empty={`No active ${kind}s.`}
+              empty={noneListed(`active ${kind}s`, { prefix, isFirstPage: after === undefined })}
               columns={{
                 Name: ({ lock }) => (
                   <strong>

@@ -9,6 +9,7 @@ import { EscapedName } from '../parts/text.tsx';
 import { ValueField } from '../parts/value-field.tsx';
 import { draftToBytes, emptyDraft, type ValueDraft } from '../store/drafts.ts';
 import { parseDuration } from '../store/durations.ts';
+import { describePush, newDeduplication } from '../store/jobs.ts';
 
 export interface OfQueue {
   readonly queue: string;
@@ -85,6 +86,7 @@ export function AddJobButton({ queue }: OfQueue): VNode {
   const { ask } = useFeedback();
   const onClick = (): void => {
     let job: NewJob = { draft: emptyDraft(), type: '', delay: '' };
+    const once = newDeduplication();
     ask({
       title: (
         <>
@@ -99,8 +101,7 @@ export function AddJobButton({ queue }: OfQueue): VNode {
         if (value.length === 0) {
           throw new Error('the value is empty: enter the payload that the workers expect');
         }
-        const { id } = await db.queue(queue).push(value, options);
-        return `Job ${id} was added.`;
+        return describePush(await db.queue(queue).push(value, { ...options, ...once }));
       },
     });
   };

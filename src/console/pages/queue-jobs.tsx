@@ -8,11 +8,12 @@ import { formatCount } from '../data/format.ts';
 import { ClientLabel } from '../parts/client-label.tsx';
 import { LoadingBoundary, useFeedback } from '../parts/feedback.tsx';
 import { useLiveQuery, useSession } from '../parts/live.ts';
-import { OldestJobAge, queuePrefixOf } from '../parts/oldest-job.tsx';
+import { OldestJobAge } from '../parts/oldest-job.tsx';
 import { Pager, Table } from '../parts/table.tsx';
 import { EscapedLines, EscapedName, TextPreview } from '../parts/text.tsx';
 import { ValueView } from '../parts/value.tsx';
 import { linkTo, type PageAddress } from '../store/address.ts';
+import { isNextJobOfSchedule, queuePrefixOf } from '../store/jobs.ts';
 import { takeFirstItems } from '../store/key-listing.ts';
 import { tryDecodeText } from '../store/values.ts';
 import { AddJobButton, type OfQueue, PauseButton, RetryAllButton } from './queue-actions.tsx';
@@ -30,19 +31,14 @@ const TABS = [
 const ACTIONS = {
   retry: {
     verb: 'Retry',
-    effect: 'The job will be requeued.',
     done: 'was requeued',
   },
   remove: {
     verb: 'Remove',
-    effect: 'The job will not run.',
     done: 'was removed',
   },
 } as const;
 type Method = keyof typeof ACTIONS;
-
-const SCHEDULE_CONTINUES =
-  'This job belongs to a schedule, so a worker will add it again. To stop the schedule, use quorate queue unschedule.';
 
 const METHODS: Readonly<Record<JobStatus, readonly Method[]>> = {
   waiting: ['remove'],
@@ -270,16 +266,16 @@ function Facts({ facts }: { readonly facts: Readonly<Record<string, string | VNo
 }
 
 function Actions({ queue, job }: OfQueue & { readonly job: JobInfo }): VNode | null {
-  const { id, status, value, schedule, error } = job;
+  const { id, status, value, failedAt } = job;
   const { db, permissions } = useSession();
   const { ask } = useFeedback();
   const offer = (method: Method): void => {
-    const { verb, effect, done } = ACTIONS[method];
+    const { verb, done } = ACTIONS[method];
     ask({
       title: `${verb} job ${id}?`,
       body: (
         <>
-          <p>{schedule !== undefined && error === undefined ? SCHEDULE_CONTINUES : effect}</p>
+          {method === 'retry' ? <p>The job will be requeued.</p> : <RemovalEffect queue={queue} job={job} />}
           <ValueView bytes={value} />
         </>
       ),
@@ -287,6 +283,11 @@ function Actions({ queue, job }: OfQueue & { readonly job: JobInfo }): VNode | n
       rejection: 'Go back',
       isDestructive: method !== 'retry',
       act: async () => {
+        // After an unknown outcome, the job may have been requeued, and be dead again.
+        const current = method === 'retry' ? await db.queue(queue).get(id) : undefined;
+        if (current?.status === 'dead' && current.failedAt?.getTime() !== failedAt?.getTime()) {
+          throw new Error('the job was retried meanwhile, and has failed again');
+        }
         if (await db.queue(queue)[method](id)) return `Job ${id} ${done}.`;
         throw new Error(explainRejection(await db.queue(queue).get(id)));
       },
@@ -301,6 +302,30 @@ function Actions({ queue, job }: OfQueue & { readonly job: JobInfo }): VNode | n
         </button>
       ))}
     </span>
+  );
+}
+
+function RemovalEffect({ queue, job }: OfQueue & { readonly job: JobInfo }): VNode {
+  const { db } = useSession();
+  const live = useLiveQuery((signal) => isNextJobOfSchedule(db, queue, job, { signal }), 'poll', [
+    queue,
+    job.id,
+  ]);
+  return (
+    <LoadingBoundary live={live}>
+      {(isNext) =>
+        isNext ? (
+          <p>
+            {job.status === 'delayed'
+              ? 'This is the next job of a schedule, so a worker will add it again.'
+              : 'This run of the schedule will be skipped, and a worker will add the job for the next one.'}{' '}
+            To stop the schedule, use <code>quorate queue unschedule</code>.
+          </p>
+        ) : (
+          <p>The job will not run.</p>
+        )
+      }
+    </LoadingBoundary>
   );
 }
 

@@ -7,6 +7,7 @@ import { useLiveQuery, useSession } from '../parts/live.ts';
 import { Table } from '../parts/table.tsx';
 import { EscapedName, TextPreview } from '../parts/text.tsx';
 import { linkTo } from '../store/address.ts';
+import { describePush, newDeduplication, runScheduleOnce } from '../store/jobs.ts';
 import { takeFirstItems } from '../store/key-listing.ts';
 import type { OfQueue } from './queue-actions.tsx';
 
@@ -25,7 +26,8 @@ type Props = OfQueue & Readonly<Record<'isPaused' | 'mayWrite', boolean>>;
 export function QueueSchedules({ queue, isPaused, mayWrite }: Props): VNode | null {
   const { db } = useSession();
   const { ask } = useFeedback();
-  const runNow = (name: string): void =>
+  const runNow = (name: string): void => {
+    const once = newDeduplication();
     ask({
       title: (
         <>
@@ -39,8 +41,9 @@ export function QueueSchedules({ queue, isPaused, mayWrite }: Props): VNode | nu
         </p>
       ),
       verb: 'Run now',
-      act: async () => `Job ${(await db.queue(queue).runSchedule(name)).id} was added.`,
+      act: async () => describePush(await runScheduleOnce(db, queue, name, once)),
     });
+  };
   const live = useLiveQuery(
     (signal) => takeFirstItems(db.queue(queue).schedules({ signal }), MAX_SCHEDULES),
     'poll',

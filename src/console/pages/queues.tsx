@@ -5,7 +5,7 @@ import { formatCount } from '../data/format.ts';
 import { LoadingBoundary } from '../parts/feedback.tsx';
 import { useLiveQuery, useSession } from '../parts/live.ts';
 import { OldestJobAge } from '../parts/oldest-job.tsx';
-import { Pager, PrefixForm, Table } from '../parts/table.tsx';
+import { noneListed, Pager, PrefixForm, Table } from '../parts/table.tsx';
 import { EscapedName } from '../parts/text.tsx';
 import { linkTo, type PageAddress } from '../store/address.ts';
 import { QueueJobs } from './queue-jobs.tsx';
@@ -37,7 +37,7 @@ function QueueList({ params }: Pick<PageAddress, 'params'>): VNode {
                 label="Queues"
                 rows={items}
                 idOf={({ name }) => name}
-                empty="No queues with jobs."
+                empty={noneListed('queues with jobs', { prefix, isFirstPage: after === undefined })}
                 columns={{
                   Name: ({ name, isPaused }) => (
                     <>
@@ -64,6 +64,13 @@ function QueueList({ params }: Pick<PageAddress, 'params'>): VNode {
                     ),
                 }}
               />
+              {prefix !== '' && !items.some(({ name }) => name === prefix) && (
+                <p>
+                  <a href={linkTo('queues', { queue: prefix })}>
+                    Open the queue <EscapedName text={prefix} /> ›
+                  </a>
+                </p>
+              )}
               <Pager
                 first={after === undefined ? null : linkTo('queues', { prefix })}
                 next={next === undefined ? null : linkTo('queues', { prefix, after: next })}

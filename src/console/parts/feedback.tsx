@@ -164,12 +164,24 @@ function Confirmation({
   const dialog = useRef<HTMLDialogElement>(null);
   const { tell } = useFeedback();
   const [progress, setProgress] = useState<Progress | null>(null);
+  const mayBeApplied = useRef(false);
   const { submit, isRunning, error } = useAction(async () => {
     setProgress(null);
     tell(await question.act(setProgress));
     dialog.current?.close();
   });
-  useLayoutEffect(() => dialog.current?.showModal(), []);
+  const isUnknown = QuorateError.is(error) && error.outcome === 'unknown';
+  mayBeApplied.current ||= isUnknown;
+  useLayoutEffect(() => {
+    dialog.current?.showModal();
+    const { href } = location;
+    // An editor with unsaved changes restores its address and then asks, so that question must stay.
+    const closeIfLeft = (): void => {
+      if (location.href !== href) dialog.current?.close();
+    };
+    addEventListener('hashchange', closeIfLeft);
+    return () => removeEventListener('hashchange', closeIfLeft);
+  }, []);
   return (
     <dialog ref={dialog} onClose={onClose} aria-labelledby="question">
       <form onSubmit={submit}>
@@ -182,6 +194,9 @@ function Confirmation({
           </p>
         )}
         <ErrorMessage error={error} />
+        {mayBeApplied.current && error !== undefined && !isUnknown && (
+          <p class="notice warn">An earlier attempt may have taken effect.</p>
+        )}
         <div class="row end">
           <button type="button" autofocus onClick={() => dialog.current?.close()}>
             {isRunning ? 'Close' : (question.rejection ?? 'Cancel')}

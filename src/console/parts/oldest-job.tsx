@@ -1,9 +1,8 @@
 import type { VNode } from 'preact';
 
 import { formatDuration } from '../../base/format.ts';
-import { keyText } from '../../client/arguments/keys.ts';
 import { OLDEST_JOB_CANDIDATES, parseJobState } from '../../wire/keys/queue-keys.ts';
-import { waitQueuePrefix } from '../../wire/keys/wait-queue-keys.ts';
+import { queuePrefixOf } from '../store/jobs.ts';
 import type { ConsoleSession } from '../store/session.ts';
 import { useLiveQuery, useSession } from './live.ts';
 
@@ -15,10 +14,6 @@ export function OldestJobAge({ queue }: { readonly queue: string }): VNode {
   ]);
   // An age that has stopped growing would hide a backlog.
   return <>{error === undefined ? value : 'unknown'}</>;
-}
-
-export function queuePrefixOf(queue: string): string {
-  return keyText(waitQueuePrefix('queue', queue));
 }
 
 async function describeAge(

@@ -52,6 +52,14 @@ export function Pager({ first, next }: Readonly<Record<'first' | 'next', string 
   );
 }
 
+/** Says that a page of a list is empty, without denying the `things` outside its filter or on earlier pages. */
+export function noneListed(
+  things: string,
+  { prefix = '', isFirstPage }: { readonly prefix?: string; readonly isFirstPage: boolean },
+): string {
+  return `No ${isFirstPage ? '' : 'more '}${things}${prefix === '' ? '' : ' match the filter'}.`;
+}
+
 /** Narrows a list to the names with a prefix. A login that may use only some names needs that to see them. */
 export function PrefixForm({ page, prefix }: Readonly<Record<'page' | 'prefix', string>>): VNode {
   const [text, setText] = useState(prefix);
