@@ -536,6 +536,14 @@ export function isConnectedTo({ members }: NodeStatus, to: string): boolean {
   return members.some(({ id, linked }) => id === to && linked);
 }
 
+/** Returns the end of a sentence about a transfer to `leader`. It is empty unless the placement will undo it. */
+export function describeLeaderReturn(status: NodeStatus | null, leader: string): string {
+  const preferred = status?.placement?.leaderZones[0];
+  const zone = status?.members.find(({ id }) => id === leader)?.zone;
+  if (preferred === undefined || zone === preferred) return '';
+  return `, but the placement returns leadership to zone ${preferred} once a voter there has been stable for 10 s or more`;
+}
+
 export function isLowOnDisk({ id, lowDiskMembers }: NodeStatus): boolean {
   return lowDiskMembers.includes(id);
 }

@@ -1,5 +1,6 @@
 /** `transfer`: makes another node the leader, without failing any call. */
 
+import { describeLeaderReturn } from '../../admin/status.ts';
 import type { ClusterReport } from '../../health/report.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { clusterClient } from '../cluster/cluster-client.ts';
@@ -26,13 +27,14 @@ export async function transferLeadership(
   const admin = clusterClient({ connection, timeoutMs }, report);
   const { leader, previous, term, leaderlessMs } = await admin.call('transfer', { to });
   const isNew = leader !== previous;
+  const until = describeLeaderReturn(report.nodes.find(({ id }) => id === previous)?.status ?? null, leader);
   await out.printOne({
     json: { leader, previous, term, leaderlessMs },
     raw: leader,
     cells: [
       isNew
-        ? `${leader} is now the leader (was ${previous}); there was no leader for ${leaderlessMs} ms`
-        : `${leader} is already the leader`,
+        ? `${leader} is now the leader (was ${previous})${until}; there was no leader for ${leaderlessMs} ms`
+        : `${leader} is already the leader${until}`,
     ],
   });
 }

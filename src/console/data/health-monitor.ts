@@ -1,7 +1,9 @@
 /** Polls every node once a second, and keeps the responses. */
 
 import type { ArgumentsOf } from '../../admin/client.ts';
+import { isNotApplied } from '../../admin/failures.ts';
 import { globalTimers, sleep } from '../../base/wait.ts';
+import { consoleOriginsOf } from '../../wire/names/console-origins.ts';
 import { ClusterTracker } from './cluster-tracker.ts';
 import { EventHistory } from './event-history.ts';
 import { toEventsReport } from './events-report.ts';
@@ -10,6 +12,9 @@ import { type NodeHttpClient, ORIGIN_NODE, type PollResult } from './node-http-c
 export const POLL_INTERVAL_MS = 1_000;
 /** How long the page waits for a relayed response before it also asks the member itself. */
 const RELAY_WAIT_MS = 300;
+const LEADER_WAIT_MS = 2_000;
+/** A browser keeps up to six connections to a proxy, and all of them may lead to a partitioned node. */
+const MAX_ACTION_ATTEMPTS = 8;
 
 export class HealthMonitor {
   readonly cluster: ClusterTracker;
@@ -45,10 +50,30 @@ export class HealthMonitor {
 
   /**
    * Returns where to send an action: to a node that the browser reaches, and that leads or is connected to
-   * the leader.
+   * the leader. Nodes accept actions only from their own pages and those of members. So a page that a proxy
+   * has served must use that proxy, even if `--allowed-origins` lets it read from the nodes directly.
    */
-  addressForActions(): string {
+  #addressForActions(): string {
+    const isMemberPage = this.cluster.members.some(({ address }) =>
+      consoleOriginsOf(`${location.protocol}//${address}`).includes(location.origin),
+    );
+    if (!isMemberPage) return ORIGIN_NODE;
     return this.#via.get(this.cluster.report.leader ?? this.cluster.responding[0] ?? '') ?? ORIGIN_NODE;
+  }
+
+  /**
+   * Sends an action, and repeats it while it is rejected for lack of a leader, because a proxy may choose a
+   * partitioned node. `send` gets the address, and the time for which that node should wait for a leader.
+   */
+  async sendAction<T>(send: (node: string, timeoutMs: number) => Promise<T>): Promise<T> {
+    for (let attempt = 1; ; attempt += 1) {
+      try {
+        return await send(this.#addressForActions(), LEADER_WAIT_MS);
+      } catch (error) {
+        const lacksLeader = isNotApplied(error) && error.code === 'NO_QUORUM';
+        if (!lacksLeader || attempt === MAX_ACTION_ATTEMPTS) throw error;
+      }
+    }
   }
 
   /**

@@ -5,6 +5,7 @@ import type { VNode } from 'preact';
 import { useLayoutEffect, useReducer, useRef, useState } from 'preact/hooks';
 
 import { ROUTES } from '../../admin/routes.ts';
+import { describeLeaderReturn } from '../../admin/status.ts';
 import { formatDuration, formatSize } from '../../base/format.ts';
 import { type ClusterReport, statusesOf } from '../../health/report.ts';
 import { mergeEvents } from '../data/events.ts';
@@ -154,10 +155,16 @@ function TransferButton({ leader }: { readonly leader: string | null }): VNode {
       ),
       verb: 'Transfer',
       act: async () => {
-        const response = await nodes.admin.call('transfer', to === '' ? {} : { to }, {
-          node: health.addressForActions(),
-        });
-        return `${response.leader} is now the leader.`;
+        const read = await health.read(leader, 'status', {});
+        const status = 'json' in read ? read.json : null;
+        const current = status?.leader ?? health.cluster.report.leader;
+        // After an unknown outcome, a second transfer would move leadership once more.
+        if (to === '' && current !== null && current !== leader) return `${current} is already the leader.`;
+        const response = await health.sendAction((node, timeoutMs) =>
+          nodes.admin.call('transfer', { to: to || undefined, timeoutMs }, { node }),
+        );
+        const when = response.leader === response.previous ? 'already' : 'now';
+        return `${response.leader} is ${when} the leader${describeLeaderReturn(status, response.leader)}.`;
       },
     });
   };
@@ -172,11 +179,12 @@ function BackupButton(): VNode {
   const { nodes, health } = useSession();
   const { ask } = useFeedback();
   const act = async (): Promise<string> => {
-    const options = { node: health.addressForActions(), timeoutMs: BACKUP_WAIT_MS };
-    const pieces: Blob[] = [];
-    for await (const piece of nodes.admin.download('snapshot', {}, options)) {
-      pieces.push(new Blob([piece.slice()]));
-    }
+    const pieces = await health.sendAction((node, timeoutMs) =>
+      Array.fromAsync(
+        nodes.admin.download('snapshot', { timeoutMs }, { node, timeoutMs: BACKUP_WAIT_MS }),
+        (piece) => new Blob([piece.slice()]),
+      ),
+    );
     const backup = new Blob(pieces, { type: ROUTES.snapshot.response });
     const name = `quorate-${new Date(nodeClock.timeMs()).toISOString().slice(0, 19).replaceAll(':', '')}Z.snapshot`;
     downloadValue(backup, name);

@@ -3,7 +3,7 @@
  * allowed, so that an open console keeps working when the node that served it fails. Such a page is
  * recognized by its `Origin` header, which must be the client address of a member.
  */
-const LOOPBACK = /^(?:127\.\d+\.\d+\.\d+|\[::1\]|localhost)$/u;
+import { consoleOriginsOf } from '../../wire/names/console-origins.ts';
 
 export class ConsoleOrigins {
   readonly #scheme: string;
@@ -22,7 +22,7 @@ export class ConsoleOrigins {
    * Allows the console of a member. `client` is the client address that the member reports, as `host:port`.
    */
   addMember(member: string, client: string): void {
-    this.#origins.set(member, originsOf(`${this.#scheme}://${client}`));
+    this.#origins.set(member, consoleOriginsOf(`${this.#scheme}://${client}`));
   }
 
   /**
@@ -38,14 +38,4 @@ export class ConsoleOrigins {
   isAllowed(origin: string): boolean {
     return [...this.#origins.values()].some((origins) => origins.includes(origin));
   }
-}
-
-function originsOf(address: string): readonly string[] {
-  if (!URL.canParse(address)) return [];
-  const url = new URL(address);
-  const { origin } = url;
-  // For a loopback address, also allow `localhost`, because a user may open the console under that name.
-  if (!LOOPBACK.test(url.hostname)) return [origin];
-  url.hostname = 'localhost';
-  return [origin, url.origin];
 }

@@ -83,6 +83,13 @@ export class TransferRequests {
     }
     const target = this.#targetOf(request.to, now);
     if (typeof target === 'string') return reject(target);
+    const [preferred] = request.to === null ? [] : this.#preferredTo(target.id, now);
+    if (preferred !== undefined) {
+      return reject(
+        `the placement would move leadership from ${request.to} to ${nodeNameOf(preferred.id)} immediately; ` +
+          'choose a node in a preferred zone, or change the zones with quorate placement set --leader',
+      );
+    }
     const ref = this.#nextRef;
     this.#nextRef += 1;
     this.#pending.set(ref, { ...request, target: target.id, since: now });
@@ -99,14 +106,19 @@ export class TransferRequests {
 
   /** Transfers leadership if the placement prefers the zone of a stable voter that has caught up. */
   transferToPreferredZone(isCaughtUp: (id: MemberId) => boolean, now: Millis): void {
-    const { membership } = this.#raft;
-    const ownRank = leaderRankOf(membership, this.#view.self);
+    const ownRank = leaderRankOf(this.#raft.membership, this.#view.self);
     if (ownRank === 0) return;
-    const target = this.#successors(now).find(
-      ({ id }) =>
-        leaderRankOf(membership, id) < ownRank && this.#stability.isStable(id, now) && isCaughtUp(id),
-    );
+    const target = this.#preferredTo(this.#view.self, now).find(({ id }) => isCaughtUp(id));
     if (target !== undefined) this.transferTo(target.id, PREFERRED_ZONE_REF, now);
+  }
+
+  /** Returns the stable followers whose zones the placement prefers to that of `member`, the best first. */
+  #preferredTo(member: MemberId, now: Millis): readonly PeerStatus[] {
+    const { membership } = this.#raft;
+    const rank = leaderRankOf(membership, member);
+    return this.#successors(now).filter(
+      ({ id }) => leaderRankOf(membership, id) < rank && this.#stability.isStable(id, now),
+    );
   }
 
   /** Starts a transfer. If `to` is null, the Raft core chooses any voter that responds. */

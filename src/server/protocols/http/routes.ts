@@ -60,6 +60,9 @@ export async function serveHttp(
   try {
     await route({ ...parts, response, url: new HttpTarget(response.req.url ?? '/') });
   } catch (error) {
+    // A TCP proxy chooses a node for each connection, and a browser would send its retry on the same one.
+    const isAdmin = response.req.headers[ADMIN_REQUEST_HEADER] !== undefined;
+    if (isAdmin && QuorateError.is(error) && error.code === 'NO_QUORUM') response.shouldKeepAlive = false;
     sendError(response, QuorateError.is(error) ? error : toInvalidArgument(error));
   }
   parts.bodies.trackUnsent(response, parts.caller.principal);
