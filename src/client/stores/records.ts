@@ -44,6 +44,22 @@ export async function readRecord(keys: StoreKeyspace, name: string): Promise<Sto
   return entry && decodeUnlessExpired(entry);
 }
 
+/** Like `readRecord`, but deletes the key of an expired record, so that a record that it omits cannot return. */
+export async function readRecordDeletingExpired(
+  keys: StoreKeyspace,
+  name: string,
+): Promise<StoredRecord | undefined> {
+  const entry = await keys.get(storeKey(name));
+  return (
+    entry && (decodeUnlessExpired(entry) ?? (isInGrace(entry) ? await deleteOrRead(keys, entry) : undefined))
+  );
+}
+
+/** Takes an entry whose record has expired. A key without a TTL was not written by a store. */
+function isInGrace({ remainingMs }: Entry): boolean {
+  return remainingMs !== undefined;
+}
+
 /** Yields the records that have not expired, all from one revision. */
 export async function* scanRecords(keys: StoreKeyspace): AsyncGenerator<StoredRecord, void> {
   for await (const entry of keys.scan()) {
@@ -60,10 +76,8 @@ export async function* scanRecordsDeletingExpired(keys: StoreKeyspace): AsyncGen
   const expired: Pick<Entry, 'key' | 'modRevision'>[] = [];
   for await (const entry of keys.scan()) {
     const record = decodeUnlessExpired(entry);
-    const { key, modRevision, remainingMs } = entry;
-    // A key without a TTL was not written by a store.
-    if (record === undefined && remainingMs !== undefined) expired.push({ key, modRevision });
     if (record !== undefined) yield record;
+    else if (isInGrace(entry)) expired.push({ key: entry.key, modRevision: entry.modRevision });
   }
   while (expired.length > 0) {
     const deletions = expired.splice(-MAX_CONCURRENT_DELETES).map((version) => deleteOrRead(keys, version));

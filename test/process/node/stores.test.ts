@@ -231,11 +231,13 @@ describe('a session that expires during its request', () => {
   };
 
   test.for<[string, string, string?]>([
-    ['change', 'get', 'changed'],
     ['change', 'length', 'changed'],
-    ['save', 'get', 'saved'],
-    ['read', 'get', 'ada'],
-    ['end', 'get'],
+    ['save', 'length', 'saved'],
+    ['read', 'length', 'ada'],
+    ['end', 'length'],
+    // A logout after the expiry is only a get: it finds no session, and destroys a new one.
+    ['change', 'get'],
+    ['read', 'get'],
     ['change', 'destroy'],
     ['read', 'destroy'],
     ['save', 'clear'],

@@ -11,7 +11,7 @@ import type { Namespace } from '../../namespace.ts';
 import { storeNamespace } from '../prefixes.ts';
 import {
   type NewRecord,
-  readRecord,
+  readRecordDeletingExpired,
   type StoredRecord,
   scanRecords,
   scanRecordsDeletingExpired,
@@ -93,14 +93,15 @@ export class SessionStore extends Store {
   }
 
   /**
-   * Returns a session, or `null` if it does not exist or has expired.
+   * Returns a session, or `null` if it does not exist or has expired. It deletes an expired one, so that a
+   * request in progress cannot save a session that a logout has not found.
    *
    * @param id - The session ID.
    * @param done - Receives the result.
    */
   override get(id: string, done?: SessionCallback<SessionData | null>): Promise<SessionData | null> {
     return withCallback(done, async () => {
-      const record = await readRecord(this.#sessions, id);
+      const record = await readRecordDeletingExpired(this.#sessions, id);
       return record === undefined ? null : this.#toSession(record);
     });
   }
@@ -217,10 +218,12 @@ export class SessionStore extends Store {
    * @param done - Receives the result.
    */
   override length(done?: SessionCallback<number>): Promise<number> {
-    return withCallback(
-      done,
-      async () => (await Array.fromAsync(scanRecords(this.#sessions), () => null)).length,
-    );
+    return withCallback(done, async () => {
+      // `Array.fromAsync` would remove the caller from the stack of an error.
+      let count = 0;
+      for await (const _ of scanRecords(this.#sessions)) count += 1;
+      return count;
+    });
   }
 
   /**
