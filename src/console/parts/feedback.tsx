@@ -24,6 +24,7 @@ function describe(error: unknown): string {
   if (error.code === 'CONFLICT') {
     return 'Write conflict: the key was modified, created or deleted meanwhile. Nothing was written.';
   }
+  if (error.code === 'COMPACTED') return `This version was compacted: ${message}`;
   if (error.code === 'PERMISSION_DENIED') return `Permission denied: ${message}`;
   return `Request failed: ${message}`;
 }

@@ -32,6 +32,7 @@ export function discardQuestion(discard: () => void): ConfirmationRequest {
     title: 'Discard changes?',
     body: <p>Your changes have not been saved.</p>,
     verb: 'Discard',
+    rejection: 'Keep editing',
     isDestructive: true,
     act: () => {
       discard();

@@ -184,10 +184,10 @@ test('a new key does not replace one that exists, and neither a link nor Back di
   await click(page, 'Save');
   expect.soft(await page.locator('.notice.bad').textContent()).toContain('already exists');
   await page.getByRole('link', { name: 'Locks' }).click();
-  await click(page, 'Cancel', 'dialog');
+  await click(page, 'Keep editing', 'dialog');
   await page.locator('dialog').waitFor({ state: 'detached' });
   await page.evaluate('history.back()');
-  await click(page, 'Cancel', 'dialog');
+  await click(page, 'Keep editing', 'dialog');
   await page.locator('dialog').waitFor({ state: 'detached' });
   expect(page.url()).toContain('tab=new');
   expect(await page.locator('textarea').inputValue()).toBe('mine');

@@ -115,7 +115,7 @@ test('hidden characters in a new key and its value are pointed out, and a typed 
   await page.getByLabel('Key', { exact: true }).fill('pasted ');
   await waitForText(page, String.raw`pasted\x20`, '.notice');
   await page.getByRole('link', { name: 'Locks' }).click();
-  await click(page, 'Cancel', 'dialog');
+  await click(page, 'Keep editing', 'dialog');
   await page.locator('textarea').fill('on\u200B');
   await waitForText(page, String.raw`\u{200b}`, '.notice');
   await checkLayout(page, 'editor-hidden');
@@ -160,7 +160,7 @@ test('Cancel asks before it discards an edit, and only then', async () => {
   await click(page, 'Cancel');
   await waitForText(page, 'Discard changes?', 'dialog');
   await checkLayout(page, 'editor-cancel');
-  await click(page, 'Cancel', 'dialog');
+  await click(page, 'Keep editing', 'dialog');
   expect(await page.locator('textarea').inputValue()).toBe('mine');
   await click(page, 'Cancel');
   await click(page, 'Discard', 'dialog');

@@ -61,7 +61,7 @@ test('a changed password leads to the login form, a draft survives that, and log
   expect(await page.locator('textarea').inputValue()).toBe('my draft');
 
   await click(page, 'Log out', 'header');
-  await click(page, 'Cancel', 'dialog');
+  await click(page, 'Keep editing', 'dialog');
   expect(await page.locator('textarea').inputValue()).toBe('my draft');
   await setPassword('third-word');
   await waitForText(page, LOGIN_ENDED);
