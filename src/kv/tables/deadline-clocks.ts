@@ -22,6 +22,7 @@
  *                                        and that precedes the keys which were written since
  *   1 day       12 hours       nothing   the correction can be incomplete
  *   10 years    12 hours       the gap   that is no correction, and the mark can be from clocks that were ahead
+ *   3 s         12 hours       the rest  the mark can be from an ordinary adjustment
  */
 import { MAX_TTL_MS } from '../../ops/expiry.ts';
 import { parseQueueKey } from '../../ops/queue-records.ts';
@@ -38,8 +39,8 @@ export type DeadlineClock = 'cluster' | 'ttl' | 'timeOfDay';
 /** A shorter gap between two leaders is an ordinary failover, which does not depend on the time of day. */
 export const MIN_OUTAGE_MS = 2_000;
 /**
- * Makes outages count again if the mark is wrong, and not the clocks. A gap counts if the lag is this many times
- * as long, and a lag is forgotten after this many times its length.
+ * Makes outages count again if the mark is wrong, and not the clocks. A gap counts if it differs from the lag by this
+ * factor, and a lag is forgotten after this many times its length.
  */
 const LAG_RATIO = 100;
 /** Is added to a time of day to make a deadline, which is then above those of the other clocks. */
@@ -97,8 +98,9 @@ export class DeadlineClocks {
     const { latestTimeOfDayMs, clockLagMs } = this.#row;
     if (timeOfDay === null || latestTimeOfDayMs === 0) return 0;
     const gapMs = timeOfDay.earliestMs - latestTimeOfDayMs - elapsedMs;
-    const mayBeCorrection = clockLagMs >= MIN_OUTAGE_MS && gapMs * LAG_RATIO > clockLagMs;
-    return gapMs < MIN_OUTAGE_MS || mayBeCorrection ? 0 : Math.min(gapMs, MAX_TTL_MS);
+    if (gapMs < MIN_OUTAGE_MS) return 0;
+    if (clockLagMs < MIN_OUTAGE_MS || gapMs * LAG_RATIO <= clockLagMs) return Math.min(gapMs, MAX_TTL_MS);
+    return gapMs < clockLagMs * LAG_RATIO ? 0 : Math.min(gapMs - clockLagMs, MAX_TTL_MS);
   }
 
   /** Makes the next leader subtract nothing, because a restore or a recovery has decided on that period. */

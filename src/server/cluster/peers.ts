@@ -93,7 +93,13 @@ export class Peers implements PeerEffects {
       begin: (change) => members.change(change, current.serving),
     });
     this.relay = new Relay({ ...messaging, linked });
-    this.clocks = new VoterClocks({ self, clock, wallNow: host.wallNow ?? (() => 0), send: this.sendNow });
+    this.clocks = new VoterClocks({
+      self,
+      clock,
+      wallNow: host.wallNow ?? (() => 0),
+      hasLeader: () => (current.running?.loop.view.leader ?? null) !== null,
+      send: this.sendNow,
+    });
     const options = { ...linkOptions(settings, identity, host), ...members.known };
     // A retired node keeps no link. So the others miss it, and it only exchanges join requests with them.
     const retired = identity.retired === null ? {} : { peers: [], members: new Map() };

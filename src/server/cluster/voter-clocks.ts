@@ -11,11 +11,15 @@ import type { MemberId } from '../../raft/contract/types.ts';
 import { highestQuorumValue } from '../../raft/members/quorum.ts';
 import type { PeerMessage, PeerMessageOf } from '../../wire/messages/peer-protocol.ts';
 
+/** A smaller change of the time of day can come from an ordinary adjustment, or from the latency between nodes. */
+export const MIN_CLOCK_JUMP_MS = 1_000;
+
 interface VoterClocksParts {
   readonly self: MemberId;
   readonly clock: Pick<Clock, 'now'>;
   /** Returns this node's time of day, rounded down to milliseconds. */
   readonly wallNow: () => Millis;
+  readonly hasLeader: () => boolean;
   readonly send: (peer: MemberId, message: PeerMessage) => void;
 }
 
@@ -39,6 +43,8 @@ export class VoterClocks {
   /** A reading outlasts its connection for seconds, so that the last entries before a quorum loss have bounds. */
   readonly #readings = new Map<MemberId, Reading>();
   #lostAtLastPoll: readonly MemberId[] = [];
+  /** The offset of this node's time of day at the last poll at which it had a leader. */
+  #offsetWithLeaderMs: Millis = Infinity;
 
   constructor(parts: VoterClocksParts) {
     this.#parts = parts;
@@ -55,6 +61,7 @@ export class VoterClocks {
 
   /** Asks all connected peers again, and forgets those that were already disconnected at the last call. */
   poll(): void {
+    if (this.#parts.hasLeader()) this.#offsetWithLeaderMs = this.#ownOffsetMs;
     for (const peer of this.#requests.keys()) this.#ask(peer);
     const lost = [...this.#readings.keys()].filter((peer) => !this.#requests.has(peer));
     for (const peer of lost) if (this.#lostAtLastPoll.includes(peer)) this.#readings.delete(peer);
@@ -71,13 +78,23 @@ export class VoterClocks {
     return this.#parts.wallNow() - this.#parts.clock.now();
   }
 
+  /**
+   * Returns the time of day, but without a forward jump that no leader can have written to the log. The next leader
+   * may have started since, and would take that jump for a part of the outage.
+   */
+  #reportedTimeOfDayMs(): Millis {
+    const { wallNow, hasLeader } = this.#parts;
+    const jumpMs = hasLeader() ? 0 : this.#ownOffsetMs - this.#offsetWithLeaderMs;
+    return Math.max(0, wallNow() - (jumpMs < MIN_CLOCK_JUMP_MS ? 0 : Math.ceil(jumpMs)));
+  }
+
   receive(peer: MemberId, message: PeerMessageOf<'clockRequest' | 'clockResponse'>): void {
-    const { clock, wallNow, send } = this.#parts;
+    const { clock, send } = this.#parts;
     if (message.type === 'clockRequest') {
       return send(peer, {
         type: 'clockResponse',
         sentAt: message.sentAt,
-        timeOfDayMs: Math.max(0, wallNow()),
+        timeOfDayMs: this.#reportedTimeOfDayMs(),
       });
     }
     const request = this.#requests.get(peer);

@@ -94,19 +94,19 @@ describe.each([2 * HOUR_MS, -2 * HOUR_MS])('a clock that jumps by %i ms', (jumpM
   );
 });
 
+async function stepClocks(cluster: Cluster, ms: number): Promise<void> {
+  for (const node of cluster.nodes) await cluster.clockJump(node, ms);
+}
+
+async function restart(cluster: Cluster, stepMs = 0): Promise<void> {
+  await cluster.stop(cluster.node('n1'));
+  await stepClocks(cluster, stepMs);
+  await cluster.startAll();
+}
+
 // Guarantees: TTL-2, TTL-8
 describe('a key and a job of an hour keep their time', { tags: ['cc'] }, () => {
   const DAY_MS = 24 * HOUR_MS;
-
-  async function stepClocks(cluster: Cluster, ms: number): Promise<void> {
-    for (const node of cluster.nodes) await cluster.clockJump(node, ms);
-  }
-
-  async function restart(cluster: Cluster, stepMs = 0): Promise<void> {
-    await cluster.stop(cluster.node('n1'));
-    await stepClocks(cluster, stepMs);
-    await cluster.startAll();
-  }
 
   test.each<[string, number, number, (cluster: Cluster) => Promise<void>]>([
     [

@@ -13,7 +13,7 @@ export const anyInterval = fc.record({
   /** The real time that cluster time has not counted, around the limit for an ordinary failover. */
   outageMs: fc.oneof(
     { weight: 5, arbitrary: fc.constant(0) },
-    fc.constantFrom(7, 120, 1_999, 2_000, 2_003, 9_000),
+    fc.constantFrom(7, 120, 1_999, 2_000, 2_003, 9_000, 600_000),
   ),
   isNewLeader: fc.boolean(),
   /** How far the bounds are below and above the time of day. A negative error needs a majority of wrong clocks. */

@@ -13,7 +13,7 @@ import { bytesToText, type ModelClocks, type ModelState, NO_CLOCKS } from './sta
 
 /** A shorter gap between two leaders is an ordinary failover. It must equal the limit in src/kv. */
 export const MIN_OUTAGE_MS = 2_000;
-/** Clocks that lag are trusted for a gap this many times shorter, and after a time this many times longer. */
+/** Clocks that lag are trusted for a gap this many times shorter or longer, and after a time this many times longer. */
 const LAG_RATIO = 100;
 /** A record stores a time of day as this number plus the milliseconds since 1970. */
 export const TIME_OF_DAY_MARK = 2 ** 52;
@@ -21,8 +21,9 @@ export const TIME_OF_DAY_MARK = 2 ** 52;
 /** Returns the state at the start of a log entry. Cluster time never decreases. */
 export function beginEntry(state: ModelState, batch: Omit<CommittedBatch, 'requests'>): ModelState {
   const { rules, realTime } = batch;
-  if (rules === 'format 8' || rules === 'format 9')
+  if (rules === 'format 8' || rules === 'format 9') {
     throw new Error(`the model does not have the rules of ${rules}`);
+  }
   const clusterTimeMs = Math.max(state.clusterTimeMs, batch.clusterTimeMs);
   const clocks = realTime === undefined ? state.clocks : advanceClocks(state.clocks, clusterTimeMs, realTime);
   // Before level 0.5, the log remembers no later time than that of its last entry.
@@ -38,8 +39,10 @@ function advanceClocks(before: ModelClocks, atMs: number, { pausedMs, timeOfDay 
   let outageMs = pausedMs ?? 0;
   if (pausedMs === null && timeOfDay !== null && before.latestTimeOfDayMs !== null) {
     const uncountedMs = timeOfDay.earliestMs - (before.latestTimeOfDayMs + countedMs);
-    const isTrusted = before.clockLagMs < MIN_OUTAGE_MS || uncountedMs <= before.clockLagMs / LAG_RATIO;
-    if (uncountedMs >= MIN_OUTAGE_MS && isTrusted) outageMs = Math.min(uncountedMs, MAX_TTL_MS);
+    const lagMs = before.clockLagMs < MIN_OUTAGE_MS ? 0 : before.clockLagMs;
+    if (uncountedMs >= lagMs * LAG_RATIO) outageMs = uncountedMs - lagMs;
+    if (uncountedMs <= lagMs / LAG_RATIO) outageMs = uncountedMs;
+    outageMs = uncountedMs < MIN_OUTAGE_MS ? 0 : Math.min(outageMs, MAX_TTL_MS);
   }
   // The time of day follows cluster time for as long as that keeps it within the bounds.
   let timeOfDayMs = before.timeOfDayMs === null ? null : before.timeOfDayMs + countedMs + outageMs;

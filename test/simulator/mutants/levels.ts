@@ -100,8 +100,17 @@ export const LEVELS: readonly Mutant[] = [
     name: 'level-correction-not-recorded',
     effect: 'Keys expire if all nodes restart a few seconds after their clocks were set forward.',
     file: 'src/server/loop/leader/real-time-recorder.ts',
-    find: 'const MIN_JUMP_MS = 1_000;',
-    replace: 'const MIN_JUMP_MS = Infinity;',
+    find: 'const elapsedMs = now - previous.stampedAt;',
+    replace: 'const elapsedMs = Number.NaN;',
+    detector: violates('outages', 'a key never expires early'),
+  },
+  {
+    name: 'level-correction-reported-without-leader',
+    effect:
+      'Keys expire if the clocks are set forward during a quorum loss, and a restarted node is elected.',
+    file: 'src/server/cluster/voter-clocks.ts',
+    find: 'hasLeader() ? 0 : this.#ownOffsetMs - this.#offsetWithLeaderMs',
+    replace: '0',
     detector: violates('outages', 'a key never expires early'),
   },
   {

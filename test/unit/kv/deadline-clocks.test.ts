@@ -151,22 +151,22 @@ describe('an outage', () => {
   });
 });
 
+/** Returns the total outage after an entry at noon, and then a restart at each cluster time and time of day. */
+function outageAfter(restarts: readonly (readonly [number, number])[], rules: RulesName = '0.5'): number {
+  let store = new TimedStore();
+  for (const [clusterTimeMs, timeOfDayMs] of [[0, 0] as const, ...restarts]) {
+    store.rules = rules;
+    store.append(clusterTimeMs, newLeader(at(timeOfDayMs)));
+    store = store.throughSnapshot();
+  }
+  return store.machine.clocks.outageMs;
+}
+
 // Guarantees: TTL-2, TTL-8
 describe('after clocks were behind the log', () => {
   const HOUR_MS = 3_600_000;
   const DAY_MS = 24 * HOUR_MS;
   const YEAR_MS = 365 * DAY_MS;
-
-  /** Returns the total outage after an entry at noon, and then a restart at each cluster time and time of day. */
-  function outageAfter(restarts: readonly (readonly [number, number])[], rules: RulesName = '0.5'): number {
-    let store = new TimedStore();
-    for (const [clusterTimeMs, timeOfDayMs] of [[0, 0] as const, ...restarts]) {
-      store.rules = rules;
-      store.append(clusterTimeMs, newLeader(at(timeOfDayMs)));
-      store = store.throughSnapshot();
-    }
-    return store.machine.clocks.outageMs;
-  }
 
   // biome-ignore format: one row for each history
   test.each<[string, (readonly [number, number])[], number]>([
@@ -177,6 +177,7 @@ describe('after clocks were behind the log', () => {
     ['the outage that follows their correction counts', [[0, -DAY_MS], [0, 0], [0, 12_000]], 12_000],
     ['an outage counts if it is far too short to correct them', [[0, -YEAR_MS], [0, DAY_MS - YEAR_MS]], DAY_MS],
     ['an outage counts once they have run for long', [[0, -HOUR_MS], [100 * HOUR_MS, 99 * HOUR_MS], [100 * HOUR_MS, 100 * HOUR_MS]], HOUR_MS],
+    ['an outage counts from the mark if it is far longer than their lag', [[0, -3_000], [0, 5 * HOUR_MS]], 5 * HOUR_MS],
     ['by less than two seconds, an outage counts', [[0, -1_999], [0, 10_001]], 12_000],
   ])('%s', (_, restarts, outageMs) => {
     expect(outageAfter(restarts)).toBe(outageMs);
@@ -195,8 +196,9 @@ describe('after clocks were behind the log', () => {
 
   test('only on a minority, outages keep counting', () => {
     const store = new TimedStore();
-    for (const bounds of [at(0), at(0, YEAR_MS), at(-DAY_MS, 0), at(DAY_MS)])
+    for (const bounds of [at(0), at(0, YEAR_MS), at(-DAY_MS, 0), at(DAY_MS)]) {
       store.append(0, newLeader(bounds));
+    }
     expect(store.machine.clocks.outageMs).toBe(DAY_MS);
   });
 });

@@ -161,8 +161,9 @@ export class Expirer {
     // Leases must not age while the process is paused, but the loop detects a pause only by waking
     // up late (pause-detector.ts). Heartbeats wake a leader with peers often enough; one without needs this
     // timer. While keys expire, every leader needs it to notice a pause or a jump of the time of day.
-    if (machine.expiringKeyCount > 0 || (this.#hasAgingData && !hasPeers()))
+    if (machine.expiringKeyCount > 0 || (this.#hasAgingData && !hasPeers())) {
       this.#timer.runBy(this.#nextCheckAt);
+    }
     // Sleep until one interval before the next deadline. Cluster time never runs faster than this node's
     // clock, so the deadline cannot come sooner. Because the timer is early, a pause that lasts beyond the
     // deadline delays it by at least one interval, which is enough to skip a check (`#hasSkipped`).

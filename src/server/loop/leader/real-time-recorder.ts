@@ -14,10 +14,9 @@ import type { Entry } from '../../../raft/contract/entry.ts';
 import type { Term } from '../../../raft/contract/types.ts';
 import { peekClusterTime, peekRealTime } from '../../../wire/log/envelope.ts';
 import { LEVEL_0_4, LEVEL_0_5 } from '../../../wire/versions.ts';
+import { MIN_CLOCK_JUMP_MS } from '../../cluster/voter-clocks.ts';
 import type { LeaderView } from '../../contract/leader-view.ts';
 
-/** The bounds for the time of day vary by less than this with the latency between the nodes. */
-const MIN_JUMP_MS = 1_000;
 /** How much faster this node's monotonic clock may run than the leader's. */
 const MAX_CLOCK_RATE = 1.01;
 
@@ -110,8 +109,8 @@ export class RealTimeRecorder {
     if (previous.timeOfDay === null) return true;
     const elapsedMs = now - previous.stampedAt;
     return (
-      Math.abs(timeOfDay.earliestMs - previous.timeOfDay.earliestMs - elapsedMs) >= MIN_JUMP_MS ||
-      Math.abs(timeOfDay.latestMs - previous.timeOfDay.latestMs - elapsedMs) >= MIN_JUMP_MS
+      Math.abs(timeOfDay.earliestMs - previous.timeOfDay.earliestMs - elapsedMs) >= MIN_CLOCK_JUMP_MS ||
+      Math.abs(timeOfDay.latestMs - previous.timeOfDay.latestMs - elapsedMs) >= MIN_CLOCK_JUMP_MS
     );
   }
 }

@@ -177,14 +177,19 @@ export class OutageRun extends OperatorScenario {
         else leader?.transferLeadership(draws.pick(nodes.filter((node) => node !== leader)).id);
         break;
       }
-      case 'forward during a partition':
+      case 'forward during a partition': {
         repairs = slowDown();
         this.#begin('partition', 0, []);
         await this.operator.pause(2 * this.#electionMs);
         setErrors(stepMs);
+        // Even if one of these nodes is elected, its majority has a node that has run all the time.
+        const restarted = draws.chance(70) ? nodes.slice(0, (nodes.length - 1) >> 1) : [];
+        for (const node of restarted) node.crash('kill');
         await this.operator.pause(draws.pick(OUTAGES_MS));
+        for (const node of restarted) node.start();
         this.network.conditions.setBlocked([]);
         break;
+      }
       case 'forward before a full stop':
         repairs = slowDown();
         setErrors(stepMs);

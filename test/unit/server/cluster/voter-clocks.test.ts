@@ -11,11 +11,16 @@ const [N1, N2, N3] = [asMemberId('n1'), asMemberId('n2'), asMemberId('n3')];
 class Node {
   now = 0;
   errorMs = 0;
+  hasLeader = true;
+  readonly reportedErrorsMs: number[] = [];
   readonly clocks = new VoterClocks({
     self: N1,
     clock: { now: () => this.now },
     wallNow: () => NOON + this.now + this.errorMs,
-    send: () => {},
+    hasLeader: () => this.hasLeader,
+    send: (_, message) => {
+      if (message.type === 'clockResponse') this.reportedErrorsMs.push(message.timeOfDayMs - NOON - this.now);
+    },
   });
 
   /** Connects a peer whose clock is wrong by `errorMs`. Each direction takes 5 ms. */
@@ -99,4 +104,20 @@ test('a response to an earlier request is ignored, because its delay is unknown'
   node.clocks.poll();
   node.clocks.receive(N2, { type: 'clockResponse', sentAt: 0, timeOfDayMs: NOON });
   expect(node.errors).toBeNull();
+});
+
+// Guarantees: TTL-8
+test('a node reports a forward jump of its clock only while it has a leader', () => {
+  const node = new Node();
+  node.clocks.poll();
+  for (const [hasLeader, errorMs] of [
+    [false, HOUR_MS],
+    [false, -HOUR_MS],
+    [true, HOUR_MS],
+  ] as const) {
+    Object.assign(node, { hasLeader, errorMs, now: node.now + 3_000 });
+    node.clocks.poll();
+    node.clocks.receive(N2, { type: 'clockRequest', sentAt: 0 });
+  }
+  expect(node.reportedErrorsMs).toEqual([0, -HOUR_MS, HOUR_MS]);
 });

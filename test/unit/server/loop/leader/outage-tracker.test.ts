@@ -4,8 +4,17 @@ import type { LogWrite } from '../../../../../src/raft/contract/io.ts';
 import { ClusterClock } from '../../../../../src/server/loop/leader/cluster-clock.ts';
 import { OutageTracker } from '../../../../../src/server/loop/leader/outage-tracker.ts';
 import { decodeEnvelope } from '../../../../../src/wire/log/envelope.ts';
-import { put } from '../../../kv/store.ts';
+import { bytes } from '../../../kv/store.ts';
 import { DEFAULT_STEPS_PER_TURN, HEARTBEAT_MS, increment, LoopFixture, write } from '../loop-fixture.ts';
+
+const EXPIRING_PUT = {
+  type: 'put',
+  key: bytes('k'),
+  value: bytes(''),
+  conditions: [],
+  returnPrevious: false,
+  ttlMs: 3_600_000,
+} as const;
 
 /** Returns the stamp of the newest entry that was sent to the others. */
 function lastStamp(fixture: LoopFixture): number {
@@ -75,8 +84,7 @@ describe.each([
     if (voters.length > 1) fixture.becomeLeader(START_MS);
     fixture.settle(START_MS);
     fixture.receiveFromClient(write(1, { type: 'leaseGrant', id: 1n, ttlMs: 10_000 }), START_MS);
-    if (load === 'idle with a TTL')
-      fixture.receiveFromClient(write(2, { ...put('k', ''), ttlMs: 3_600_000 }), START_MS);
+    if (load === 'idle with a TTL') fixture.receiveFromClient(write(2, EXPIRING_PUT), START_MS);
     fixture.settle(START_MS);
     acknowledge(START_MS);
     fixture.settle(START_MS);
@@ -84,8 +92,9 @@ describe.each([
     for (let elapsedMs = HEARTBEAT_MS; elapsedMs < 100_000; elapsedMs += HEARTBEAT_MS) {
       const now = START_MS + elapsedMs;
       if (load === 'busy') fixture.receiveFromClient(increment(elapsedMs, 60_000), now);
-      if (load === 'idle with a TTL' && elapsedMs === HEARTBEAT_MS)
+      if (load === 'idle with a TTL' && elapsedMs === HEARTBEAT_MS) {
         fixture.receiveFromClient(increment(3, 60_000), now);
+      }
       const done = isSyncDue(elapsedMs) ? pending.shift() : undefined;
       if (done !== undefined) fixture.loop.step({ type: 'persisted', through: done.seq }, now);
       fixture.loop.turn(now);
