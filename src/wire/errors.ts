@@ -106,7 +106,7 @@ export const ERROR_DESCRIPTIONS = {
   NOT_FOUND: 'The key or fence does not exist (CLI and HTTP only).',
   NO_QUORUM: 'This node is not connected to a leader with a quorum.',
   TRANSFER_REJECTED:
-    'Leadership transfer failed: the target is unreachable, lagging or slow, or the placement prefers another zone (CLI and HTTP only).',
+    'The target of a transfer is unreachable, lagging, slow or outside a preferred zone (not in the SDK).',
   TOO_STALE: 'This node cannot guarantee the requested staleness bound; see ageMs.',
   TIMEOUT: 'The call timed out before a response arrived.',
   UNAVAILABLE: 'No endpoint could be reached.',

@@ -12,7 +12,7 @@ export function addTransferCommand(parent: Command, io: Io): Command {
       'Transfer leadership to another node, for example before host maintenance. Requests are delayed by a few ' +
         'milliseconds. The transfer is rejected, and nothing changes, if the target is lagging, slow, ' +
         'recovering its data or unreachable, or if there is no other node. If the placement policy specifies leader zones, ' +
-        'leadership returns to the first of them that has a stable voter, and a transfer that this would undo immediately is rejected.',
+        'leadership returns to the first of them that has a stable voter. A transfer to a later zone is rejected while an earlier one has a stable follower.',
     )
     .option('--to <NODE>', 'target node; default: the best eligible voter')
     .addHelpText(
