@@ -43,7 +43,7 @@ export class VoterClocks {
   /** A reading outlasts its connection for seconds, so that the last entries before a quorum loss have bounds. */
   readonly #readings = new Map<MemberId, Reading>();
   #lostAtLastPoll: readonly MemberId[] = [];
-  /** The offset of this node's time of day at the last poll at which it had a leader. */
+  /** The offset of this node's time of day when `readOwnClock` last found a leader. */
   #offsetWithLeaderMs: Millis = Infinity;
 
   constructor(parts: VoterClocksParts) {
@@ -61,11 +61,16 @@ export class VoterClocks {
 
   /** Asks all connected peers again, and forgets those that were already disconnected at the last call. */
   poll(): void {
-    if (this.#parts.hasLeader()) this.#offsetWithLeaderMs = this.#ownOffsetMs;
+    this.readOwnClock();
     for (const peer of this.#requests.keys()) this.#ask(peer);
     const lost = [...this.#readings.keys()].filter((peer) => !this.#requests.has(peer));
     for (const peer of lost) if (this.#lostAtLastPoll.includes(peer)) this.#readings.delete(peer);
     this.#lostAtLastPoll = lost;
+  }
+
+  /** Call it when the leader changes. Each poll does so too. */
+  readOwnClock(): void {
+    if (this.#parts.hasLeader()) this.#offsetWithLeaderMs = this.#ownOffsetMs;
   }
 
   #ask(peer: MemberId): void {

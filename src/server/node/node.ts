@@ -563,6 +563,7 @@ export class RunningNode {
       case 'leadership':
         this.#protocols.etcd.onLeadershipChanged(change.leader);
         peers.leaderRequests.recheck();
+        peers.clocks.readOwnClock();
         this.#recentEvents.onLeadershipChanged(runtime.loop.view);
         return this.#failovers?.observe(runtime);
       case 'sample':

@@ -131,6 +131,24 @@ describe('a key and a job of an hour keep their time', { tags: ['cc'] }, () => {
       },
     ],
     [
+      'if three clocks are corrected during a quorum loss, and a restarted node is elected',
+      3,
+      -2 * HOUR_MS,
+      async (cluster) => {
+        const leader = await cluster.leader();
+        const client = await cluster.connect({ only: [leader] });
+        const [survivor = expect.unreachable(), other = expect.unreachable()] = await cluster.followers();
+        // Only a node that has this write can be elected.
+        await cluster.isolate(survivor);
+        await client.put('longest log', 'x');
+        await Promise.all([leader.kill9(), other.kill9()]);
+        await waitFor('the quorum loss', async () => (await survivor.status()).leader === null || undefined);
+        await cluster.heal();
+        // Healing has already corrected the clocks.
+        await leader.start();
+      },
+    ],
+    [
       'if the only node restarts once with a clock that is behind',
       1,
       0,
