@@ -199,7 +199,7 @@ test('a new key does not replace one that exists, and neither a link nor Back di
 test('an action that fails after its dialog was closed is still reported', async () => {
   const page = await open('');
   const held: Route[] = [];
-  await page.route('**/v1/snapshot', (route) => void held.push(route));
+  await page.route('**/v1/snapshot?*', (route) => void held.push(route));
   await click(page, 'Back up');
   await click(page, 'Download', 'dialog');
   await expect.poll(() => held.length, { timeout: 30_000 }).toBe(1);
