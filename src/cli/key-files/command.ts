@@ -16,7 +16,7 @@ import { fenceFlag } from '../fence/command.ts';
 import type { Io } from '../terminal/io.ts';
 import type { ExportFlags } from './export-keys.ts';
 import { KEY_FILE_FORMATS } from './formats/key-file.ts';
-import type { ImportFlags } from './import-keys.ts';
+import type { ImportFlags } from './import-flags.ts';
 
 export function addExportKeysCommand(parent: Command, run: RunWithClient): Command {
   parent.addHelpText(
@@ -82,9 +82,17 @@ export function addImportKeysCommand(parent: Command, io: Io, run: RunWithClient
       'make keys of N levels of JSON or YAML, and store deeper objects as JSON',
       integerParser(1),
     )
+    .option('--documents <N,...>', 'merge these documents of a YAML file, in this order', (text) =>
+      text.split(',').map((each) => integerParser(1)(each.trim())),
+    )
+    .option('--literal', 'store $ and backslashes in a .env file as dotenv reads them')
     .option('--prune', 'delete the other keys with the prefix, except those with a lease or TTL')
+    .option('--allow-empty', 'let --prune empty the prefix, and accept an export of etcd without values')
+    .option('--preserve-ttls', 'do not subtract the age of an export from its TTLs')
     .option('--if-absent', 'skip existing keys')
     .option('--dry-run', 'list the keys that would be added, changed and deleted')
+    .option('--diff', 'with --dry-run, show the old and new values')
+    .option('--exit-code', 'with --dry-run, exit with 4 if anything differs')
     .addOption(fenceFlag())
     .addHelpText('after', FORMATS_HELP)
     .addHelpText('after', IMPORT_EXAMPLES)

@@ -1,46 +1,9 @@
 /** `quorate import` with each format, `--prune` and `--dry-run`. */
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import path from 'node:path';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 
-import { runCli } from '../../../src/cli/program.ts';
-import { connect, type Db } from '../../../src/client/index.ts';
-import { StoreNode } from '../client/store-node.ts';
-import { fakeIo } from './fake-io.ts';
+import { contents, db, importFile, quorate, store, useImportFixture } from './import-fixture.ts';
 
-let store: StoreNode;
-let db: Db;
-let dir: string;
-
-beforeEach(async () => {
-  store = await StoreNode.start();
-  store.maxPageRecords = 1_000;
-  db = await connect(store.node.url);
-  dir = await mkdtemp(path.join(tmpdir(), 'quorate-import-'));
-});
-
-afterEach(async () => {
-  await db.close();
-  await store[Symbol.asyncDispose]();
-  await rm(dir, { recursive: true });
-});
-
-async function quorate(line: string, input = '') {
-  const io = fakeIo({ env: { QUORATE_ENDPOINTS: store.node.url, XDG_CONFIG_HOME: dir }, input });
-  const code = await runCli(line.split(' '), io);
-  return { code, out: io.captured.out(), err: io.captured.err() };
-}
-
-async function importFile(name: string, content: string | Buffer, flags = '--prefix app/') {
-  await writeFile(path.join(dir, name), content);
-  return await quorate(`import ${path.join(dir, name)} ${flags}`.trim());
-}
-
-async function contents(prefix = 'app/'): Promise<Record<string, string>> {
-  const entries = await Array.fromAsync(db.namespace(prefix).scan({ prefix: '' }));
-  return Object.fromEntries(entries.map((entry) => [entry.key, entry.text()]));
-}
+useImportFixture();
 
 const LONG = '12345678901234567890';
 /** The output of etcdctl 3.4. */

@@ -4,12 +4,12 @@
  */
 import { parse } from 'dotenv';
 
-import { type FileEntry, type KeyFile, lineError } from './key-file.ts';
+import { type FileEntry, type FormatFlags, type KeyFile, lineError } from './key-file.ts';
 
 const START = /^\s*(?:export\s+)?(?<name>[\w.-]+)\s*=\s*(?<quote>["'`]?)/u;
 const BLANK = /^\s*(?:#.*)?$/su;
 
-export function readEnv(text: string): KeyFile {
+export function readEnv(text: string, _flags: FormatFlags): KeyFile {
   const entries: FileEntry[] = [];
   let line = 1;
   for (let at = 0; at < text.length;) {

@@ -4,6 +4,17 @@ import { invalidArgumentError, type QuorateError } from '../../../wire/errors.ts
 export const KEY_FILE_FORMATS = ['jsonl', 'json', 'yaml', 'env', 'csv', 'consul', 'etcd'] as const;
 export type KeyFileFormat = (typeof KEY_FILE_FORMATS)[number];
 
+/** The options of `import` that decide how a file is read. */
+export interface FormatFlags {
+  readonly format?: KeyFileFormat;
+  readonly depth?: number;
+  /** The YAML documents to merge, numbered from 1. */
+  readonly documents?: readonly number[];
+  readonly literal?: boolean;
+  readonly allowEmpty?: boolean;
+  readonly prune?: boolean;
+}
+
 export interface FileEntry {
   readonly key: string | Uint8Array;
   readonly value: string | Uint8Array;

@@ -8,16 +8,10 @@ import type { FileKindName } from '../../../wire/snapshots/file-kinds.ts';
 import { runUntilInterrupted } from '../../terminal/blocking-work.ts';
 import { inputName, readFileHeader } from '../../terminal/files.ts';
 import { parseText, readTextBytes } from '../../terminal/text-input.ts';
-import type { KeyFile, KeyFileFormat } from './key-file.ts';
+import type { FormatFlags, KeyFile, KeyFileFormat } from './key-file.ts';
 import { classifyExport, openKeyLines } from './key-lines.ts';
 import { isEtcdResponse, readConsulExport, readEtcdExport } from './other-stores.ts';
 import { flattenTree, isFields } from './tree.ts';
-
-export interface FormatFlags {
-  readonly format?: KeyFileFormat;
-  readonly depth?: number;
-  readonly prune?: boolean;
-}
 
 const EXTENSIONS: ReadonlyMap<string, KeyFileFormat> = new Map([
   ['.json', 'json'],
@@ -88,13 +82,15 @@ async function loadReader(
     case 'consul':
       return (text) => readConsulExport(parseJson(text), { isNamed: true });
     case 'etcd':
-      return (text) => readEtcdExport(parseJson(text));
+      return (text) => readEtcdExport(parseJson(text), flags);
     case 'yaml': {
       const { parseYaml } = await import('./yaml.ts');
       return (text) => readFields(parseYaml(text), text, flags);
     }
-    case 'env':
-      return (await import('./env.ts')).readEnv;
+    case 'env': {
+      const { readEnv } = await import('./env.ts');
+      return (text) => readEnv(text, flags);
+    }
     case 'csv': {
       const { readCsv } = await import('./csv.ts');
       return (text) => readCsv(text, flags);
@@ -106,7 +102,7 @@ async function loadReader(
 function readJsonDocument(text: string, flags: FormatFlags): KeyFile {
   const tree = parseJson(text);
   if (Array.isArray(tree)) return readConsulExport(tree, { isNamed: false });
-  if (isEtcdResponse(tree)) return readEtcdExport(tree);
+  if (isEtcdResponse(tree)) return readEtcdExport(tree, flags);
   if (flags.format === undefined && isFields(tree) && Object.keys(tree).toSorted().join() === 'key,value') {
     throw invalidArgumentError(
       'the object may be one key with its value, or two keys named key and value',

@@ -2,7 +2,7 @@
 import { tryDecodeBase64 } from '../../../wire/bytes/json-bytes.ts';
 import { invalidArgumentError } from '../../../wire/errors.ts';
 import { bytesToPrintableText } from '../../terminal/bytes-to-text.ts';
-import { type FileEntry, type KeyFile, noticeOf } from './key-file.ts';
+import { type FileEntry, type FormatFlags, type KeyFile, noticeOf } from './key-file.ts';
 import { type Fields, isFields, toValueText } from './tree.ts';
 
 const CONSUL_FIELDS = ['key', 'flags', 'value', 'namespace', 'partition'];
@@ -54,7 +54,7 @@ export function isEtcdResponse(tree: unknown): tree is Fields {
 }
 
 /** etcd omits each field that is empty or 0. */
-export function readEtcdExport(tree: unknown): KeyFile {
+export function readEtcdExport(tree: unknown, _flags: FormatFlags): KeyFile {
   const { kvs = [], more = false, count = '0' } = isFields(tree) ? tree : {};
   if (
     !isFields(tree) ||
