@@ -54,7 +54,7 @@ export function isEtcdResponse(tree: unknown): tree is Fields {
 }
 
 /** etcd omits each field that is empty or 0. */
-export function readEtcdExport(tree: unknown, _flags: FormatFlags): KeyFile {
+export function readEtcdExport(tree: unknown, { allowEmpty = false }: FormatFlags): KeyFile {
   const { kvs = [], more = false, count = '0' } = isFields(tree) ? tree : {};
   if (
     !isFields(tree) ||
@@ -65,8 +65,11 @@ export function readEtcdExport(tree: unknown, _flags: FormatFlags): KeyFile {
   ) {
     throw invalidArgumentError('expected the output of etcdctl get --prefix -w json');
   }
-  if (kvs.length > 0 && kvs.every((kv) => !('value' in kv))) {
-    throw invalidArgumentError('the file has keys but no values', 'run etcdctl get without --keys-only');
+  if (!allowEmpty && kvs.length > 0 && kvs.every((kv) => !('value' in kv))) {
+    throw invalidArgumentError(
+      'the file has keys but no values',
+      'run etcdctl get without --keys-only, or if all values are empty, add --allow-empty',
+    );
   }
   const entries: FileEntry[] = [];
   const leased: string[] = [];
