@@ -7,7 +7,7 @@ import { pollUntil } from '../../base/wait.ts';
 import { parseRulesFile } from '../../server/access/authorization/rules-parser.ts';
 import type { ConnectionSettings } from '../cluster/connection.ts';
 import { fetchEndpointStatuses, initCluster } from '../cluster/init-cluster.ts';
-import { inputName, withInputFile } from '../terminal/files.ts';
+import { inputName, withRereadableFile } from '../terminal/files.ts';
 import type { Io } from '../terminal/io.ts';
 import type { Output } from '../terminal/output.ts';
 import { parseText, readTextBytes } from '../terminal/text-input.ts';
@@ -51,7 +51,9 @@ export async function runInit({
 
 /** Returns the text of a rules file. It is parsed here too, so that an error names the file. */
 async function readRules(file: string, io: Io): Promise<string> {
-  const bytes = await withInputFile(io, file, null, (input) => readTextBytes(input, 'the --access file'));
+  const bytes = await withRereadableFile(io, file, null, (input) =>
+    readTextBytes(input, 'the --access file'),
+  );
   return parseText(bytes, { name: inputName(file) }, (text) => {
     parseRulesFile(text, file);
     // An empty body would bootstrap a cluster without rules.

@@ -39,11 +39,11 @@ export function addInspectCommands(parent: Command, io: Io): void {
     return addOutputFlag(command).action(async (path: string) => {
       applyEnvVariables(command, io.env);
       const flags = command.opts<InspectFlags>();
-      const [actions, { withInputFile }] = await Promise.all([
+      const [actions, { withRereadableFile }] = await Promise.all([
         import('./actions.ts'),
         import('../terminal/files.ts'),
       ]);
-      await withInputFile(io, path, null, (input) =>
+      await withRereadableFile(io, path, null, (input) =>
         action(actions, createOutput(io, flags.output), input, flags),
       );
     });

@@ -20,7 +20,7 @@ import {
 import { errorWithHint, invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { rejectForeignDataDirectory, rejectWrongFileKind } from '../../wire/snapshots/file-kinds.ts';
 import { messageOf } from '../../wire/thrown.ts';
-import { inputName, readFileHeader, withInputFile } from '../terminal/files.ts';
+import { inputName, readFileHeader, withRereadableFile } from '../terminal/files.ts';
 import type { Io } from '../terminal/io.ts';
 import { LoggedSteps } from '../terminal/progress-steps.ts';
 import type { MigrationContext } from './context.ts';
@@ -57,7 +57,7 @@ export async function importEtcd(context: MigrationContext, flags: ImportFlags):
   try {
     const result = await (fromSnapshot === undefined
       ? fromCluster(job, flags, context.io)
-      : withInputFile(context.io, fromSnapshot, signal, (file) =>
+      : withRereadableFile(context.io, fromSnapshot, signal, (file) =>
           fromFile(job, file, inputName(fromSnapshot)),
         ));
     reporter.notice(RETENTION_NOTICE);

@@ -124,8 +124,8 @@ async function readSettingsInput(
   const { readSettingsFile } = await import('../../server/config/resolve.ts');
   const { config } = command.opts<{ config?: string }>();
   if (config === undefined) return { flags, env: io.env, file: null };
-  const { withInputFile } = await import('../terminal/files.ts');
-  return { flags, env: io.env, file: await withInputFile(io, config, null, readSettingsFile) };
+  const { withRereadableFile } = await import('../terminal/files.ts');
+  return { flags, env: io.env, file: await withRereadableFile(io, config, null, readSettingsFile) };
 }
 
 const START_HELP = `

@@ -8,16 +8,35 @@ import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 
 import { deleteAtExit } from '../../restore/backups/delete-at-exit.ts';
+import { decodeTextFile } from '../../wire/bytes/text-file.ts';
 import { invalidArgumentError, QuorateError, wrapError } from '../../wire/errors.ts';
 import { FILE_TYPE_DETECTION_BYTES, rejectForeignDataDirectory } from '../../wire/snapshots/file-kinds.ts';
 import type { Io } from './io.ts';
 import { type Progress, progressOf } from './progress.ts';
 
+/** Like `withRereadableFile`, but rejects a pipe with only whitespace, which a command that fails leaves. */
+export async function withInputFile<Result>(
+  io: Io,
+  name: string,
+  signal: AbortSignal | null,
+  use: (file: string) => Promise<Result>,
+): Promise<Result> {
+  return await withRereadableFile(io, name, signal, async (file) => {
+    if (file === name || !(await isBlank(file))) return await use(file);
+    throw invalidArgumentError('the input is empty', `check the command that writes to ${inputName(name)}`);
+  });
+}
+
+async function isBlank(file: string): Promise<boolean> {
+  const head = await readFileHeader(file);
+  return head.length < FILE_TYPE_DETECTION_BYTES && decodeTextFile(head)?.trim() === '';
+}
+
 /**
  * Calls `use` with the path of a file that can be read more than once. Standard input (`-`) and named pipes
  * are first copied to a temporary file that only this user can read.
  */
-export async function withInputFile<Result>(
+export async function withRereadableFile<Result>(
   { stdin, stderr }: Io,
   name: string,
   signal: AbortSignal | null,
