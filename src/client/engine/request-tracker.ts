@@ -5,6 +5,7 @@
 import type { Millis } from '../../base/clock.ts';
 import { type QuorateError, withoutStackTrace } from '../../wire/errors.ts';
 import { errorFromFailedMessage } from '../../wire/messages/failure-to-error.ts';
+import { peekOperationType } from '../../wire/operations/header.ts';
 import type { RequestTrackerOptions } from './options.ts';
 import { PendingGrants } from './queues/pending-grants.ts';
 import { SendQueues } from './queues/send-queues.ts';
@@ -23,6 +24,7 @@ import {
   CLEANUP_TIMEOUT_MS,
   MIN_RESEND_DELAY_MS,
   MOVE_READ_DELAY_MS,
+  PUT_EXTRA_BYTES,
   REVISION_READ_TIMEOUT_MS,
   resendAfterMs,
   serverTimeoutMs,
@@ -438,10 +440,10 @@ export class RequestTracker {
     link: NodeConnection,
     now: Millis,
   ): void {
-    const { maxRequestBytes } = link.limits;
-    if (request.bytes > maxRequestBytes) {
-      return this.#fail(request, failures.requestTooLarge(request.bytes, maxRequestBytes));
-    }
+    const { payload, bytes: size } = request;
+    const isPut = 'operation' in payload && peekOperationType(payload.operation) === 'put';
+    const limit = link.limits.maxRequestBytes + (isPut ? PUT_EXTRA_BYTES : 0);
+    if (size > limit) return this.#fail(request, failures.requestTooLarge(size, limit));
     assignSequence(request, this.sessions);
     if (request.attempts === 0) {
       this.#budget.firstAttempt();
@@ -458,13 +460,13 @@ export class RequestTracker {
     request.node = link.nodeId;
     if (this.#retry) {
       // A renewal cannot wait for a long upload, and a second copy of it costs little.
-      const earliestAt = isRenewalRequest(request.payload) ? now : link.arrivesBy(request);
+      const earliestAt = isRenewalRequest(payload) ? now : link.arrivesBy(request);
       this.#open.setTimer(request, Math.max(now + resendAfterMs(leftMs), earliestAt));
     }
     this.waiting.unblock(request);
     const message = toClientMessage(request, serverTimeoutMs(leftMs), predecessors);
     // The session prefix can be much longer than the operation.
-    const bytes = message.type === 'write' ? writeSizeUpperBound(message.operation) : request.bytes;
+    const bytes = message.type === 'write' ? writeSizeUpperBound(message.operation) : size;
     this.#outbox.add(link.connection, message, bytes);
   }
 

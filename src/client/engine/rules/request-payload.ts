@@ -127,5 +127,5 @@ export function isRenewalRequest(payload: RequestPayload): boolean {
 }
 
 export function isWrite({ payload }: { readonly payload: RequestPayload }): boolean {
-  return payload.kind === 'write' || payload.kind === 'repeat';
+  return 'operation' in payload;
 }

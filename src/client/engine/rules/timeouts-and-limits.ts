@@ -301,3 +301,9 @@ export const MAX_ENDPOINTS = 32;
 export const LATE_TIMER_GRACE_MS = 20;
 /** If a timer fires this late, the engine assumes that this process was paused, and extends its timeouts. */
 export const PROCESS_PAUSE_THRESHOLD_MS = 250;
+
+/**
+ * A put may exceed `maxRequestBytes` by this much, because its value alone may have that size, as over HTTP.
+ * This covers the largest key and fence, and stays within the frame limit of every node (wire/defaults.ts).
+ */
+export const PUT_EXTRA_BYTES = 100_000;

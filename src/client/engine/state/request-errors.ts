@@ -67,7 +67,7 @@ export function queueFullError(): QuorateError {
 
 /** The error is transient, because the grant may turn out to have been applied. */
 export function grantFailedError(): QuorateError {
-  return new QuorateError('UNAVAILABLE', 'the grant of the lease has failed', { outcome: 'not-applied' });
+  return new QuorateError('UNAVAILABLE', 'the grant of the lease has failed');
 }
 
 /** Returns the error for a call of a closed client. `failure` is set if the client has closed itself. */
@@ -163,8 +163,11 @@ export function noResponseError(request: PendingRequest, link: NodeConnection, n
 }
 
 export function allNodesUnresponsiveError(links: readonly NodeConnection[]): QuorateError {
-  const names = links.map(({ nodeId }) => nodeId).join(', ');
-  return new QuorateError('UNAVAILABLE', `connected, but no response from ${names}`);
+  return new QuorateError('UNAVAILABLE', `connected, but no response from ${namesOf(links)}`);
+}
+
+function namesOf(links: readonly NodeConnection[]): string {
+  return links.map((link) => link.nodeId).join(', ');
 }
 
 export function queueTimeoutError(request: PendingRequest, now: Millis): QuorateError {
@@ -175,8 +178,7 @@ export function queueTimeoutError(request: PendingRequest, now: Millis): Quorate
 }
 
 export function noLeaderError(links: readonly NodeConnection[]): QuorateError {
-  const names = links.map(({ nodeId }) => nodeId).join(', ');
-  return new QuorateError('NO_QUORUM', `connected to ${names}, but there is no leader`);
+  return new QuorateError('NO_QUORUM', `connected to ${namesOf(links)}, but there is no leader`);
 }
 
 /**
