@@ -2,11 +2,18 @@
 
 import { shellQuote } from '../../base/printable.ts';
 import type { Db, Entry } from '../../client/index.ts';
-import { invalidArgumentError } from '../../wire/errors.ts';
-import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
+import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import type { CommandContext } from '../command/context.ts';
 import { replaceFile } from '../terminal/replace-file.ts';
-import { classifyExport, FOOTER_LINE, formatHeaderLine, formatKeyLine } from './formats/key-lines.ts';
+import type { FileEntry } from './formats/key-file.ts';
+import {
+  classifyExport,
+  FOOTER_LINE,
+  formatHeaderLine,
+  formatKeyLine,
+  isCoordinationKey,
+  readKeyLines,
+} from './formats/key-lines.ts';
 
 export interface ExportFlags {
   readonly prefix?: string;
@@ -27,19 +34,21 @@ export async function exportKeys(
     const hint = `to export keys with this prefix, use --prefix ${shellQuote(file)}`;
     throw invalidArgumentError(`${file} is not a valid file name`, hint);
   }
+  const { prefix = '' } = flags;
   let revision = 0;
   let isComplete = false;
   const counts = { exported: 0, expired: 0, leased: 0, coordination: 0 };
   const remainingMsOf = lifetimeReader(db);
   async function* pieces(): AsyncGenerator<string> {
     revision = flags.revision ?? (await db.txn({ do: [] })).revision;
-    let piece = formatHeaderLine(revision, flags.prefix ?? '');
-    const range = { prefix: flags.prefix ?? '', includeInternal: true };
+    const range = { prefix, includeInternal: true };
     // The current count is only an estimate, but a count at the revision would visit every key.
     const task = { label: 'exporting', unit: 'keys', total: await db.count(range) };
+    // A node measures the remaining time when it reads a key, also at an earlier revision. The time of the
+    // header precedes every read, so an import never subtracts too little.
+    let piece = formatHeaderLine(revision, prefix, db.status().clusterId, new Date());
     for await (const entry of progress.track(db.scan(range, { atRevision: revision }), task)) {
-      // These keys contain revisions and times of this cluster, which mean something else in another.
-      if (parseWaitQueue(entry.key) !== null) {
+      if (isCoordinationKey(entry.key)) {
         counts.coordination += 1;
         continue;
       }
@@ -57,7 +66,12 @@ export async function exportKeys(
   const reasonToKeep = async (old: string): Promise<string | null> => {
     const kind = await classifyExport(old);
     if (kind === 'no-export') return 'it is not a file from quorate export';
-    if (kind === 'no-keys' || !isComplete || counts.exported > 0) return null;
+    if (kind === 'no-keys') return null;
+    if (!isComplete) {
+      const task = { label: 'checking the earlier export', unit: 'keys' };
+      return await findOtherSource(db, prefix, progress.track(readKeyLines(old, old), task));
+    }
+    if (counts.exported > 0) return null;
     const selection = flags.prefix === undefined ? '' : ` with the prefix ${shellQuote(flags.prefix)}`;
     return `it has keys, but the cluster has none to export${selection}`;
   };
@@ -75,6 +89,34 @@ export async function exportKeys(
   const sentence = `exported ${exported} ${exported === 1 ? 'key' : 'keys'} at revision ${revision}`;
   if (file === '-') printNotice(sentence);
   else await out.printOne({ json: { exported, revision }, raw: String(exported), cells: [sentence] });
+}
+
+/** Says why an export of `prefix` is no new version of the entries `old`; null if it is one. */
+async function findOtherSource(
+  db: Db,
+  prefix: string,
+  old: AsyncIterable<FileEntry>,
+): Promise<string | null> {
+  // The client learns the id of the cluster with its first request.
+  await db.txn({ do: [] });
+  const { clusterId } = db.status();
+  try {
+    for await (const { key, header } of old) {
+      if (header?.prefix !== undefined && header.prefix !== prefix) {
+        return `it is an export of ${header.prefix === '' ? 'all keys' : `the prefix ${shellQuote(header.prefix)}`}`;
+      }
+      if (header?.clusterId !== undefined && header.clusterId !== clusterId) {
+        return 'it is an export of another cluster';
+      }
+      if (!Buffer.from(key).toString().startsWith(prefix)) {
+        return `it has keys outside the prefix ${shellQuote(prefix)}`;
+      }
+    }
+  } catch (error) {
+    if (!QuorateError.is(error) || error.code !== 'INVALID_ARGUMENT') throw error;
+    return 'it is an export that is truncated or invalid';
+  }
+  return null;
 }
 
 /** Returns a function that gives the time that a key or its lease has left. It asks once for each lease. A node hides the

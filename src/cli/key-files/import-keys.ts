@@ -17,14 +17,17 @@ export async function importFile(
   name: string,
   flags: ImportFlags,
 ): Promise<void> {
-  const { printNotice } = context;
+  const { db, printNotice } = context;
   const { prefix = '', prune = false } = flags;
   if (prune && !FINAL_SEPARATOR.test(prefix)) {
     const example = `--prefix ${shellQuote(`${prefix === '' ? 'config' : prefix}/`)}`;
     throw invalidArgumentError(`--prune requires a prefix that ends with a separator, such as ${example}`);
   }
   await withKeyFile(context, io, name, flags, async (file) => {
-    const selection = new Selection(file, { prefix, prune });
+    const selection = new Selection(file, flags, () => ({
+      clusterId: db.status().clusterId,
+      timeMs: Date.now(),
+    }));
     const result = await importSelection(context, selection, flags);
     for (const notice of selection.notices()) printNotice(notice);
     await printImportResult(context, result, flags, () => selection.entries());
@@ -42,7 +45,7 @@ async function importSelection(
   // The selection knows better than the SDK whether a file may be empty.
   const options = { prune, allowEmpty: true, ifAbsent, dryRun, onProgress, ...(fence && { fence }) };
   try {
-    const result = await importKeys(context.db.namespace(prefix), () => selection.entries(), options);
+    const result = await importKeys(context.db.namespace(prefix), () => selection.markedEntries(), options);
     reporter.finish();
     return result;
   } catch (error) {

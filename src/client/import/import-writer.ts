@@ -81,18 +81,9 @@ export class ImportWriter {
     return keyLength + (value?.length ?? 0) + WRITE_BYTES + conditionBytes + this.#fenceBytes;
   }
 
-  /** Whether one request can hold steps of this size. `checkSize` has accepted any single step. */
+  /** Whether one request can hold steps of this size. Any single step fits, if need be as a plain put. */
   fits({ steps, bytes }: Size): boolean {
     return steps <= 1 || (steps <= MAX_ATOMIC_STEPS && bytes + REQUEST_BYTES <= this.#maxRequestBytes());
-  }
-
-  /** Throws unless the put fits into a request of its own. */
-  checkSize({ keyLength, value }: PutStep): void {
-    const actual = keyLength + value.length + this.#fenceBytes + REQUEST_BYTES;
-    const limit = this.#maxRequestBytes();
-    if (actual <= limit) return;
-    const message = `the put is too large: ${actual} bytes; the limit is ${limit}`;
-    throw new QuorateError('REQUEST_TOO_LARGE', message, { details: { limit, actual } });
   }
 
   /** Sends all steps, and passes the number of those that are done to `onBatch` after each transaction. */

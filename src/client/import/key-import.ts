@@ -125,8 +125,15 @@ export interface ImportTarget<In> {
   readonly maxRequestBytes: () => number;
 }
 
+/**
+ * Marks an entry whose key is neither written, pruned nor counted. It is for `quorate import`, and the package
+ * does not export it.
+ */
+export const LEAVE_KEY: unique symbol = Symbol('leave key');
+export type MarkedEntry = ImportEntry & { readonly [LEAVE_KEY]?: true };
+
 /** What an entry does to the store. A number is the `modRevision` of a key that is unchanged. */
-type Effect = 'add' | 'change' | 'skip' | number;
+type Effect = 'add' | 'change' | 'skip' | 'leave' | number;
 
 export class KeyImport<In> {
   readonly #keys: RawKeys;
@@ -193,7 +200,8 @@ export class KeyImport<In> {
           `the key ${JSON.stringify(this.#view.prefixText + put.key)} appears twice`,
         );
       }
-      this.#effects.set(put.key, 'change');
+      this.#effects.set(put.key, LEAVE_KEY in entry ? 'leave' : 'change');
+      if (LEAVE_KEY in entry) continue;
       bytes += this.#writer.bytesOf(put);
       if (this.#writer.fits({ steps: batch.push(put), bytes }) && batch.length < MAX_BATCH_ITEMS) continue;
       await this.#compare(batch);
@@ -263,7 +271,7 @@ export class KeyImport<In> {
         const put = this.#toPut(entry);
         const [key, effect = 'skip'] = expected.next().value ?? [];
         if (key !== put.key) throw inputChangedError();
-        if (effect === 'skip' || (typeof effect === 'number' && !hasGuards)) continue;
+        if (effect === 'skip' || effect === 'leave' || (typeof effect === 'number' && !hasGuards)) continue;
         yield this.#withCondition(put, effect);
       }
       if (expected.next().done !== true) throw inputChangedError();
@@ -274,15 +282,13 @@ export class KeyImport<In> {
   #toPut(entry: ImportEntry<In>): PutStep {
     checkNoUnknownFields('an entry', entry, ['key', 'value', 'ttlMs']);
     const fullKey = this.#view.key(entry.key);
-    const put = {
+    return {
       key: this.#view.nameOf(fullKey),
       keyLength: fullKey.length,
       // The source of the entries may reuse its buffer.
       value: new Uint8Array(this.#view.value(entry.value)),
       ttlMs: entry.ttlMs === undefined ? undefined : checkKeyTtl(entry.ttlMs),
     };
-    this.#writer.checkSize(put);
-    return put;
   }
 
   #withCondition(put: PutStep, effect: Effect): PutStep {
@@ -303,6 +309,7 @@ export class KeyImport<In> {
     const changed: string[] = [];
     const counts = { unchanged: 0, skipped: 0 };
     for (const [key, effect] of this.#effects) {
+      if (effect === 'leave') continue;
       if (typeof effect === 'number') counts.unchanged += 1;
       else if (effect === 'skip' || rejected.has(key)) counts.skipped += 1;
       else (effect === 'add' ? added : changed).push(key);

@@ -188,12 +188,12 @@ describe('--prune', () => {
     expect(await quorate('import - --prefix app/ --prune --dry-run', exported)).toEqual({
       code: 0,
       out: 'add\tapp/removed\nchange\tapp/changed\ndelete\tapp/added\n',
-      err: 'dry run: 1 to add, 1 to change, 1 to delete, 1 unchanged; 1 left to their lease\n',
+      err: expect.stringMatching(/export: 1\ndry run: 1 to add, 1 to change, 1 to delete, 1 unchanged\n$/u),
     });
     const { out } = await quorate('import - --prefix app/ --prune -o json', exported);
     expect(JSON.parse(out)).toEqual({
       imported: 3,
-      skipped: 1,
+      skipped: 0,
       added: 1,
       changed: 1,
       deleted: 1,
@@ -203,16 +203,13 @@ describe('--prune', () => {
     expect([await contents(), (await db.get('app/worker'))?.lease]).toEqual([before, lease.id]);
   });
 
-  test.each(['export --prefix app/', 'export'])(
-    'undoes the first release with the empty result of %s',
-    async (line) => {
-      const { revision } = await db.put('other', '1');
-      await db.put('app/a', '1');
-      const { out } = await quorate(`${line} --revision ${revision}`);
-      expect(await quorate('import - --prefix app/ --prune', out)).toMatchObject({ code: 0 });
-      expect(await contents('')).toEqual({ other: '1' });
-    },
-  );
+  test('undoes the first release with an empty export of its prefix', async () => {
+    const { revision } = await db.put('other', '1');
+    await db.put('app/a', '1');
+    const { out } = await quorate(`export --prefix app/ --revision ${revision}`);
+    expect(await quorate('import - --prefix app/ --prune', out)).toMatchObject({ code: 0 });
+    expect(await contents('')).toEqual({ other: '1' });
+  });
 
   test('rejects an export whose keys were moved to another prefix', async () => {
     await db.put('app/a', '1');

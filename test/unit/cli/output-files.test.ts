@@ -90,7 +90,9 @@ describe('export', () => {
     for (const prefix of ['none/', 'none/', 'config/']) {
       expect(await quorate(line(file, prefix))).toMatchObject(SUCCESS);
     }
-    await expectKept(file, line(file, 'confg/'), 'has none to export with the prefix confg/');
+    await expectKept(file, line(file, 'confg/'), 'it is an export of the prefix config/');
+    await db.delete('config/a');
+    await expectKept(file, line(file, 'config/'), 'has none to export with the prefix config/');
 
     const asOnWindows = `\uFEFF${await readFile(file, 'utf8')}`.replaceAll('\n', '\r\n');
     await writeFile(file, asOnWindows, 'utf16le');

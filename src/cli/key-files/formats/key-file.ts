@@ -18,7 +18,10 @@ export interface FormatFlags {
 export interface FileEntry {
   readonly key: string | Uint8Array;
   readonly value: string | Uint8Array;
+  /** The time that the key had left when the file was written; 0 if it had expired. */
   readonly ttlMs?: number | undefined;
+  /** The header of the Quorate export that contains the entry. */
+  readonly header?: ExportHeader | undefined;
   /** Missing if the format has no line for each key. */
   readonly line?: number;
 }
@@ -38,6 +41,16 @@ export interface ExportScope {
   readonly prefixes: ReadonlySet<string>;
   /** Whether the export says that it lacks some of the keys that were asked for. */
   readonly isPartial: boolean;
+  /** The header of each Quorate export in the file. Complete once all entries have been read. */
+  readonly headers?: readonly ExportHeader[];
+}
+
+/** Where and when a Quorate export was made. Version 0.4 wrote only `prefix`, and 0.3 none of these. */
+export interface ExportHeader {
+  readonly prefix: string | undefined;
+  readonly clusterId: string | undefined;
+  /** When the export began, by the clock of its host, in milliseconds since 1970. */
+  readonly timeMs: number | undefined;
 }
 
 /** `problem` must not quote a value, which may be a secret. */

@@ -1,13 +1,14 @@
 /**
  * The format of a file of keys: one JSON object on each line.
  *
- *   {"format":"quorate-keys-1","revision":57,"prefix":""}
+ *   {"format":"quorate-keys-1","revision":57,"prefix":"","clusterId":"6c32…","time":"2027-01-10T09:30:00.000Z"}
  *   {"key":"config/color","value":"blue"}
  *   {"key":"sessions/42","value":{"b64":"/w=="},"remainingMs":1800000}
  *   {"end":true}
  *
  * The last line shows that the export has finished, and is required after the first. A file that is written
- * by hand or by `scan -o json` has neither. Exports of version 0.3 have no `prefix`.
+ * by hand or by `scan -o json` has neither. A file may contain several exports. Every version ignores the
+ * fields of a header that it does not know.
  */
 import { createReadStream } from 'node:fs';
 
@@ -16,12 +17,13 @@ import { JsonError, parseJsonKeepingNumbers } from '../../../wire/bytes/strict-j
 import { decodeTextFile, encodingOf, type TextEncoding } from '../../../wire/bytes/text-file.ts';
 import { MAX_TTL_MS } from '../../../wire/defaults.ts';
 import { errorWithHint, invalidArgumentError, QuorateError, wrapError } from '../../../wire/errors.ts';
+import { parseWaitQueue } from '../../../wire/keys/wait-queue-keys.ts';
 import { rejectWrongFileKind } from '../../../wire/snapshots/file-kinds.ts';
 import { toPrintableJson } from '../../terminal/bytes-to-text.ts';
 import { fileError, readFileHeader } from '../../terminal/files.ts';
 import { ENCODING_HINT } from '../../terminal/text-input.ts';
-import type { FileEntry, KeyFile } from './key-file.ts';
-import { isFields, toValueText } from './tree.ts';
+import type { ExportHeader, FileEntry, KeyFile } from './key-file.ts';
+import { type Fields, isFields, toValueText } from './tree.ts';
 
 interface KeyLine {
   readonly key: Uint8Array;
@@ -38,6 +40,7 @@ const LINE_BREAKS: Readonly<Record<TextEncoding, Uint8Array>> = {
   'utf-16le': Uint8Array.of(0x0a, 0),
   'utf-16be': Uint8Array.of(0, 0x0a),
 };
+const ISO_TIME = /^\d{4}-\d\d-\d\dT[\d:.]+(?:Z|[+-]\d\d:\d\d)$/u;
 const FORMAT_HINT =
   'each line must be an object {"key": K, "value": V}, as written by jq -c. For another format, add --format json, ' +
   'yaml, env, csv, consul or etcd. To migrate from etcd, use quorate import etcd; ' +
@@ -52,8 +55,18 @@ const KEY_FIELDS = new Set([
   'version',
 ]);
 
-export function formatHeaderLine(revision: number, prefix: string): string {
-  return `${toPrintableJson({ format: FORMAT, revision, prefix })}\n`;
+export function formatHeaderLine(
+  revision: number,
+  prefix: string,
+  clusterId: string | null,
+  time: Date,
+): string {
+  return `${toPrintableJson({ format: FORMAT, revision, prefix, clusterId, time: time.toISOString() })}\n`;
+}
+
+/** Whether a key belongs to a lock or a queue. Its revisions and times are valid only where it was written. */
+export function isCoordinationKey(key: string | Uint8Array): boolean {
+  return parseWaitQueue(typeof key === 'string' ? key : Buffer.from(key).toString()) !== null;
 }
 
 export function formatKeyLine({ key, value, remainingMs }: KeyLine): string {
@@ -71,22 +84,32 @@ export async function classifyExport(file: string): Promise<'has-keys' | 'no-key
 
 /** Returns the keys of a file, which is read a line at a time, and so may be larger than the memory. */
 export function openKeyLines(file: string, name: string): KeyFile {
-  const prefixes = new Set<string>();
-  return {
-    entries: () => readKeyLines(file, name, prefixes),
-    notices: [],
-    export: { prefixes, isPartial: false },
+  const scope = { prefixes: new Set<string>(), headers: new Array<ExportHeader>(), isPartial: false };
+  const onHeader = (header: ExportHeader): void => {
+    scope.headers.push(header);
+    if (header.prefix !== undefined) scope.prefixes.add(header.prefix);
   };
+  const entries = (): AsyncIterable<FileEntry> => {
+    scope.headers = [];
+    return readKeyLines(file, name, onHeader);
+  };
+  return { entries, notices: [], export: scope };
 }
 
 /**
- * Yields the keys of a file, and adds the prefixes of its exports to `prefixes`. Throws FORMAT_UNSUPPORTED, or
- * INVALID_ARGUMENT with the number of a line that is invalid.
+ * Yields the keys of a file. Throws FORMAT_UNSUPPORTED, or INVALID_ARGUMENT with the number of a line that is
+ * invalid.
  */
-async function* readKeyLines(file: string, name: string, prefixes: Set<string>): AsyncGenerator<FileEntry> {
+export async function* readKeyLines(
+  file: string,
+  name: string,
+  onHeader?: (header: ExportHeader) => void,
+): AsyncGenerator<FileEntry> {
   const head = await readFileHeader(file);
   const encoding = encodingOf(head);
-  let state: 'empty' | 'keys' | 'in-export' = 'empty';
+  let isEmpty = true;
+  /** Set from a header to its end marker. */
+  let header: ExportHeader | undefined;
   let number = 0;
   for await (const bytes of splitLines(file, LINE_BREAKS[encoding])) {
     number += 1;
@@ -96,21 +119,22 @@ async function* readKeyLines(file: string, name: string, prefixes: Set<string>):
       if (fields === null) continue;
       if ('format' in fields) {
         assertFormat(fields['format'], name);
-        if (state === 'in-export') throw new Error('the preceding export is truncated');
-        if (typeof fields['prefix'] === 'string') prefixes.add(fields['prefix']);
-        state = 'in-export';
+        if (header !== undefined) throw new Error('the preceding export is truncated');
+        isEmpty = false;
+        header = toHeader(fields);
+        onHeader?.(header);
       } else if (fields['end'] === true && !('key' in fields)) {
-        if (state !== 'in-export') throw new Error('end marker without an export header');
-        state = 'keys';
+        if (header === undefined) throw new Error('end marker without an export header');
+        header = undefined;
       } else {
-        const entry = toEntry(fields, number);
-        if (state === 'empty') state = 'keys';
+        const entry = toEntry(fields, number, header);
+        isEmpty = false;
         yield entry;
       }
     } catch (cause) {
       if (QuorateError.is(cause) && cause.code === 'FORMAT_UNSUPPORTED') throw cause;
-      if (state === 'empty') rejectWrongFileKind(head, name, { kind: 'keys', code: 'INVALID_ARGUMENT' });
-      const details = state === 'empty' ? { hint: FORMAT_HINT } : {};
+      if (isEmpty) rejectWrongFileKind(head, name, { kind: 'keys', code: 'INVALID_ARGUMENT' });
+      const details = isEmpty ? { hint: FORMAT_HINT } : {};
       if (cause instanceof JsonError) {
         const message = `line ${number}, column ${cause.column}: ${cause.problem}`;
         throw new QuorateError('INVALID_ARGUMENT', message, { details });
@@ -118,8 +142,8 @@ async function* readKeyLines(file: string, name: string, prefixes: Set<string>):
       throw wrapError('INVALID_ARGUMENT', `line ${number}`, cause, { details });
     }
   }
-  if (state === 'empty') throw invalidArgumentError('the input is empty');
-  if (state === 'in-export') {
+  if (isEmpty) throw invalidArgumentError('the input is empty');
+  if (header !== undefined) {
     throw invalidArgumentError(`the export is truncated after line ${number}: missing end marker`);
   }
 }
@@ -173,7 +197,22 @@ function parseObject(bytes: Uint8Array, encoding: TextEncoding): Readonly<Record
   return Object(parseJsonKeepingNumbers(text));
 }
 
-function toEntry(fields: Readonly<Record<string, unknown>>, line: number): FileEntry {
+function toHeader({ prefix, clusterId, time }: Fields): ExportHeader {
+  return {
+    prefix: typeof prefix === 'string' ? prefix : undefined,
+    clusterId: typeof clusterId === 'string' ? clusterId : undefined,
+    timeMs: time === undefined ? undefined : toTimeMs(time),
+  };
+}
+
+function toTimeMs(json: unknown): number {
+  // Without an offset, the time would depend on the time zone of the host.
+  const timeMs = typeof json === 'string' && ISO_TIME.test(json) ? Date.parse(json) : Number.NaN;
+  if (!Number.isNaN(timeMs)) return timeMs;
+  throw new Error('time must be a date and time with an offset, such as 2027-01-10T09:30:00Z');
+}
+
+function toEntry(fields: Fields, line: number, header: ExportHeader | undefined): FileEntry {
   const unknown = Object.keys(fields).find((name) => !KEY_FIELDS.has(name));
   if (unknown !== undefined) {
     throw new Error(`unknown field "${unknown}"; expected key, value or remainingMs`);
@@ -181,14 +220,18 @@ function toEntry(fields: Readonly<Record<string, unknown>>, line: number): FileE
   // A record of etcd from grpcurl has the same names, but its key and value are base64.
   if (typeof fields['createRevision'] === 'string') throw new Error('createRevision must be a number');
   const { remainingMs, lease = '0' } = fields;
-  if (lease !== '0') throw new Error('a lease cannot be imported; quorate export converts leases to TTLs');
   const key = toBytes('key', fields['key']);
+  // The import skips the key of a lock, so its lease does not matter.
+  if (lease !== '0' && !isCoordinationKey(key)) {
+    throw new Error('a lease cannot be imported; quorate export converts leases to TTLs');
+  }
   if (key.length === 0) throw new Error('a key cannot be empty');
   return {
     key,
     value: toValue(fields['value']),
     ttlMs: remainingMs === undefined ? undefined : toTtlMs(remainingMs),
     line,
+    header,
   };
 }
 
@@ -200,9 +243,7 @@ function toValue(json: unknown): string | Uint8Array {
 
 function toTtlMs(json: unknown): number {
   const remainingMs = JSON.isRawJSON(json) ? Number(json.rawJSON) : Number.NaN;
-  if (Number.isInteger(remainingMs) && remainingMs >= 0 && remainingMs <= MAX_TTL_MS) {
-    return Math.max(remainingMs, 1);
-  }
+  if (Number.isInteger(remainingMs) && remainingMs >= 0 && remainingMs <= MAX_TTL_MS) return remainingMs;
   throw new Error(`remainingMs must be an integer from 0 to ${MAX_TTL_MS}`);
 }
 
