@@ -5,6 +5,7 @@ import { addAbortSignal } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import type { Command } from 'commander';
 
+import { printableMessage } from '../../base/printable.ts';
 import type { Db } from '../../client/index.ts';
 import { DEFAULT_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { invalidArgumentError, wrapError } from '../../wire/errors.ts';
@@ -104,7 +105,13 @@ export function createOutput(io: Io, format?: OutputFormat): Output {
     color: hasColor(io.stdout, io.env),
     lines: terminal,
     progress: progressOf(io.stderr),
+    printNotice: noticePrinter(io.stderr),
   });
+}
+
+/** A notice is one line of limited length, whatever names it quotes. */
+function noticePrinter(stderr: Io['stderr']): (line: string) => void {
+  return (line) => void stderr.write(`${printableMessage(line)}\n`);
 }
 
 /** Returns a client for which `timeoutMs` is the deadline of each call. */
@@ -140,7 +147,6 @@ export async function withClient(
   signal.addEventListener('abort', close, { once: true });
   if (signal.aborted) close();
   try {
-    const printNotice = (line: string): void => void io.stderr.write(`${line}\n`);
     const { progress } = out;
     await use({
       db,
@@ -149,7 +155,7 @@ export async function withClient(
       out,
       stdin,
       progress,
-      printNotice,
+      printNotice: noticePrinter(io.stderr),
       interrupt: signal,
       setExitCode,
     });
@@ -181,7 +187,7 @@ async function readValueFromStdin({ stdin, stderr }: Io, signal: AbortSignal): P
   if (stdin.fd !== undefined && fstatSync(stdin.fd).isDirectory()) {
     throw invalidArgumentError('standard input is a directory');
   }
-  const printNotice = (line: string): void => void stderr.write(`${line}\n`);
+  const printNotice = noticePrinter(stderr);
   const hasTerminal = stdin.isTTY === true;
   using _ = progressOf(stderr).pause();
   if (hasTerminal) printNotice('reading the value from the terminal; press Ctrl-D to finish');

@@ -25,14 +25,11 @@ async function* toFenceRows(fences: AsyncIterable<FencedPrefixInfo>): AsyncGener
   for await (const { prefix, waitQueue, principal } of fences) {
     const prefixBytes = keyBytes(prefix, undefined);
     const waitQueueBytes = keyBytes(waitQueue, undefined);
+    const names = [prefixBytes, waitQueueBytes].map(bytesToPrintableText);
     yield {
       json: { prefix: bytesToJson(prefixBytes), waitQueue: bytesToJson(waitQueueBytes), principal },
-      raw: Buffer.concat([prefixBytes, Buffer.from('\t'), waitQueueBytes]),
-      cells: [
-        bytesToPrintableText(prefixBytes),
-        bytesToPrintableText(waitQueueBytes),
-        toPrintableText(principal),
-      ],
+      raw: names.join('\t'),
+      cells: [...names, toPrintableText(principal)],
     };
   }
 }

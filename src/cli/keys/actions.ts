@@ -97,7 +97,7 @@ export async function deleteKeys(
   const { deleted, revision } = await db.delete(target, flags);
   task.finish();
   const sentence = `deleted ${deleted} ${deleted === 1 ? 'key' : 'keys'} (revision ${revision})`;
-  await out.printOne({ json: { deleted, revision }, raw: String(deleted), cells: [sentence] });
+  await out.printSummary({ json: { deleted, revision }, raw: String(deleted), cells: [sentence] });
 }
 
 export async function listKeysToDelete(

@@ -46,7 +46,7 @@ export async function revertKey(
   const target = revision === undefined ? await beforeLastChange(db, key) : { revision, conditions: {} };
   const result = await db.revert(key, target.revision, { ...target.conditions, ...options });
   const done = result.type === 'put' ? 'reverted to the value' : 'deleted the key, which did not exist';
-  await out.printOne({
+  await out.printSummary({
     json: { ...result, revertedTo: target.revision },
     raw: String(result.revision),
     cells: [`${done} at revision ${target.revision} (revision ${result.revision})`],

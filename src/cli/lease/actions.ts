@@ -79,7 +79,11 @@ export async function keepAlive(
 export async function revokeLease(db: Db, out: Output, id: bigint): Promise<void> {
   const deleted = await db.leases.revoke(id);
   const sentence = `revoked; deleted ${deleted} ${deleted === 1 ? 'key' : 'keys'}`;
-  await out.printOne({ json: { lease: id.toString(), deleted }, raw: String(deleted), cells: [sentence] });
+  await out.printSummary({
+    json: { lease: id.toString(), deleted },
+    raw: String(deleted),
+    cells: [sentence],
+  });
 }
 
 export async function revokeLeasesByPrincipal(db: Db, out: Output, principal: string): Promise<void> {
@@ -99,7 +103,11 @@ export async function revokeLeasesByPrincipal(db: Db, out: Output, principal: st
     },
     task,
   );
-  await out.printOne({ json: { revoked }, raw: String(revoked), cells: [`revoked ${revoked} leases`] });
+  await out.printSummary({
+    json: { revoked },
+    raw: String(revoked),
+    cells: [`revoked ${revoked} ${revoked === 1 ? 'lease' : 'leases'}`],
+  });
 }
 
 export async function printLeaseLimit(db: Db, out: Output): Promise<void> {

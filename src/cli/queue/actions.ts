@@ -59,7 +59,7 @@ export async function removeSchedule(
   if (!(await db.queue(name).unschedule(schedule))) {
     throw new QuorateError('NOT_FOUND', `queue "${name}" has no schedule "${schedule}"`);
   }
-  await out.printOne({ json: { removed: 1 }, raw: '1', cells: ['removed 1 schedule'] });
+  await out.printSummary({ json: { removed: 1 }, raw: '1', cells: ['removed 1 schedule'] });
 }
 
 export async function retryJob({ db, out }: CommandContext, name: string, id: string): Promise<void> {
@@ -170,7 +170,7 @@ async function addJob(
 }
 
 async function printJobCount(out: Output, done: string, count: number): Promise<void> {
-  await out.printOne({
+  await out.printSummary({
     json: { [done]: count },
     raw: String(count),
     cells: [`${done} ${count} ${count === 1 ? 'job' : 'jobs'}`],

@@ -31,6 +31,8 @@ export interface OutputOptions {
   readonly signal?: AbortSignal;
   /** By default, no progress is shown. */
   readonly progress?: Progress;
+  /** Receives the sentences of `Output.printSummary`. By default, they are dropped. */
+  readonly printNotice?: (line: string) => void;
 }
 
 /** How many rows are read before the first one is printed, to find the widths of the columns. */
@@ -48,10 +50,11 @@ export class Output {
   readonly #stream: OutputStream;
   readonly #lines: boolean;
   readonly #signal: AbortSignal | undefined;
+  readonly #printNotice: OutputOptions['printNotice'];
 
   constructor(
     stream: OutputStream,
-    { format, color, lines, signal, progress = new Progress() }: OutputOptions,
+    { format, color, lines, signal, progress = new Progress(), printNotice }: OutputOptions,
   ) {
     this.progress = progress;
     this.#stream = stream;
@@ -59,6 +62,7 @@ export class Output {
     this.color = color;
     this.#lines = lines;
     this.#signal = signal;
+    this.#printNotice = printNotice;
   }
 
   /** The width of the terminal; infinite if the output is not a terminal. */
@@ -98,6 +102,17 @@ export class Output {
     if (this.format === 'raw') return await this.#writeRaw(row.raw);
     if (columns.length === 0) return await this.writeText(`${row.cells.map(printableTextOf).join('  ')}\n`);
     await this.printMany(columns, [row]);
+  }
+
+  /**
+   * Prints the result of a command that can delete keys or jobs. A script gets only a number as raw output, so
+   * its log also gets the sentence, which has what an undo needs.
+   */
+  async printSummary(row: OutputRow): Promise<void> {
+    if (this.format === 'raw' && this.#stream.isTTY !== true) {
+      this.#printNotice?.(row.cells.map(textOf).join('  '));
+    }
+    await this.printOne(row);
   }
 
   /**

@@ -149,7 +149,11 @@ test.each([0, 60_000])(
       err: expect.stringContaining('queue purge'),
     });
     await queue.purge();
-    expect(await quorate('queue remove mails --all')).toEqual({ code: 0, out: '0\n', err: '' });
+    expect(await quorate('queue remove mails --all')).toEqual({
+      code: 0,
+      out: '0\n',
+      err: 'removed 0 jobs\n',
+    });
   },
 );
 

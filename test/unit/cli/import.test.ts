@@ -94,11 +94,13 @@ test.each(SAMPLES)('%s gives its keys, also as Windows saves it', async (name, t
 
 test('what is left out of a file is reported', async () => {
   expect((await quorate('import - --format consul --prefix app/', CONSUL)).err).toBe(
-    'folders skipped: 1 ("app/")\nkeys whose flags are not imported: 1 ("app/color")\nkeys outside the prefix skipped: 1\n',
+    'folders skipped: 1 ("app/")\nkeys whose flags are not imported: 1 ("app/color")\nkeys outside the prefix skipped: 1\n' +
+      'imported 2 keys: 2 added, 0 changed, 0 unchanged (revision 2)\n',
   );
   expect((await importFile('a.yaml', 'color: null\n')).err).toContain('null: 1 ("color")');
   expect((await importFile('a.csv', 'Flags\nkey,value,ttl\na,1,5\n')).err).toBe(
-    'lines above the header skipped: 1\ncolumns skipped: 1 ("ttl")\n',
+    'lines above the header skipped: 1\ncolumns skipped: 1 ("ttl")\n' +
+      'imported 1 key: 1 added, 0 changed, 0 unchanged (revision 3)\n',
   );
   expect((await importFile('a.json', ETCD_PARTIAL)).err).toContain('only 1 of the 4 keys');
 });

@@ -67,6 +67,10 @@ test("if one of a principal's leases expires in the meantime, the others are sti
   store.beforeWrite = (operation) => {
     if (operation.type === 'leaseRevoke' && operation.id === 7n) store.apply({ type: 'leaseRevoke', id: 8n });
   };
-  expect(await quorate(store, 'lease revoke --principal node')).toEqual({ code: 0, out: '2\n', err: '' });
+  expect(await quorate(store, 'lease revoke --principal node')).toEqual({
+    code: 0,
+    out: '2\n',
+    err: 'revoked 2 leases\n',
+  });
   expect(await quorate(store, 'lease list')).toMatchObject({ code: 0, out: '' });
 });

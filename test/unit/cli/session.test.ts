@@ -25,7 +25,7 @@ test('the sessions of a principal can be listed and closed, and its clients cont
   expect(await quorate('session close')).toMatch(/^2 .*specify either ID or --principal/s);
   await quorate('lease grant 1m');
   await quorate('fence set jobs/ nightly');
-  expect(await quorate('lease revoke --principal node')).toBe('0 1\n');
+  expect(await quorate('lease revoke --principal node')).toBe('0 1\nrevoked 1 lease\n');
   expect(await quorate('fence remove --principal node')).toBe('0 1\n');
   expect(await quorate('lease revoke 5 --principal node')).toMatch(/^2 /);
   await db.put('jobs/1', 'free again');
