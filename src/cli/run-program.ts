@@ -8,7 +8,7 @@ import { FINISH_UPGRADE } from '../wire/messages/failure-to-error.ts';
 import { stripUrlCredentials } from '../wire/names/endpoints.ts';
 import { RESTORE_ONCE_HINT } from '../wire/restore-hints.ts';
 import { withClient } from './command/client-flags.ts';
-import { moveOptionsAfterCommand, splitLine } from './command/command-words.ts';
+import { defaultCommandOf, moveOptionsAfterCommand, splitLine } from './command/command-words.ts';
 import { createRootCommand, rewriteHelpCommand, toUsageError } from './command/commander-setup.ts';
 import type { RunWithClient } from './command/context.ts';
 import { hintForEtcdFlag } from './command/etcd-flags.ts';
@@ -78,7 +78,7 @@ async function withLocalNodeHint(error: QuorateError, command: Command, io: Io):
   const isUnreachable =
     (error.code === 'PROTOCOL_MISMATCH' && !error.message.endsWith(FINISH_UPGRADE)) ||
     (error.code === 'UNAVAILABLE' && hint === UNAVAILABLE_HINT);
-  const flags = command.opts();
+  const flags = (defaultCommandOf(command) ?? command).opts();
   if (!isUnreachable || !('endpoints' in flags) || flags['endpoints'] !== undefined) return error;
   const local = await (await import('./cluster/local-node.ts')).localNodeHint(io.env);
   return local === null ? error : withHint(error, local);
@@ -152,7 +152,8 @@ function isCancellation(error: unknown): boolean {
 /** Returns a usage error whose hint says which `--help` to read, or which setting replaces a flag of etcd. */
 function usageErrorOf(error: CommanderError, program: Command, argv: readonly string[]): QuorateError {
   const { command, path } = splitLine(program, argv[0] === 'help' ? argv.slice(1) : argv);
-  const listed = command.commands.length === 0 ? 'options' : 'commands';
+  const isAboutDefault = defaultCommandOf(command) !== undefined && error.code !== 'commander.unknownCommand';
+  const listed = command.commands.length === 0 || isAboutDefault ? 'options' : 'commands';
   const help = `${[program.name(), ...path].join(' ')} --help lists the ${listed}`;
   if (command.name() === 'restore' && /^--(name|data-dir|initial-)/mu.test(argumentsAsLines(argv))) {
     return withHint(toUsageError(error, help), RESTORE_ONCE_HINT);

@@ -54,19 +54,24 @@ export function moveOptionsAfterCommand(program: Command, words: readonly string
 }
 
 /** Commander has no public getter for the default command of a group. */
-const groupsWithDefault = new WeakSet<Command>();
+const defaultCommands = new WeakMap<Command, Command>();
 
 /**
  * Adds and returns the command that runs if a line names only the group. Use it instead of Commander's
  * `isDefault`.
  */
 export function addDefaultCommand(group: Command, name: string): Command {
-  groupsWithDefault.add(group);
-  return group.command(name, { isDefault: true });
+  const command = group.command(name, { isDefault: true });
+  defaultCommands.set(group, command);
+  return command;
+}
+
+export function defaultCommandOf(group: Command): Command | undefined {
+  return defaultCommands.get(group);
 }
 
 function needsSubcommand(command: Command): boolean {
-  return command.commands.length > 0 && !groupsWithDefault.has(command);
+  return command.commands.length > 0 && !defaultCommands.has(command);
 }
 
 export function findCommand({ commands }: Command, word: string): Command | undefined {

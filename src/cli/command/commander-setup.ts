@@ -6,6 +6,7 @@ import {
   Command,
   type CommanderError,
   type ErrorOptions,
+  type Help,
   type HelpContext,
   type ParseOptionsResult,
 } from 'commander';
@@ -13,7 +14,7 @@ import {
 import type { SettingKind } from '../../server/config/setting-kinds.ts';
 import { errorWithHint, invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import type { Io } from '../terminal/io.ts';
-import { argumentAt, findCommand } from './command-words.ts';
+import { argumentAt, defaultCommandOf, findCommand } from './command-words.ts';
 import { rejectMisleadingPaths } from './misleading-paths.ts';
 import { rejectEmptyValues, rejectShiftedWords } from './omitted-values.ts';
 import { isOptionName, isPlainWord, lacksSecret } from './secrets.ts';
@@ -52,6 +53,22 @@ class CheckedCommand extends Command {
     return parsed;
   }
 
+  /** A group takes the arguments and options of its default command, so its help lists them. */
+  override createHelp(): Help {
+    const help = super.createHelp();
+    const implied = defaultCommandOf(this);
+    if (implied === undefined) return help;
+    const plain = super.createHelp();
+    const usage = plain.commandUsage(this);
+    return Object.assign(help, {
+      commandUsage: () =>
+        `${usage.replace(this.usage(), implied.usage())}\n       ${usage.replace(this.usage(), '<command>')}`,
+      commandDescription: () => this.description() || implied.description(),
+      visibleArguments: () => plain.visibleArguments(implied),
+      visibleOptions: () => plain.visibleOptions(implied),
+    });
+  }
+
   override outputHelp(context?: HelpContext | ((text: string) => string)): void {
     rejectHelpFlagAsArgument(this);
     // The function is a deprecated overload, which Quorate does not use.
@@ -60,9 +77,28 @@ class CheckedCommand extends Command {
 
   /** Appends a suggestion in Commander's format, from which `toUsageError` makes the hint. */
   override error(message: string, options?: ErrorOptions): never {
+    const group = this.#typedGroup;
+    if (
+      group !== null &&
+      options?.code === 'commander.excessArguments' &&
+      this.registeredArguments.length === 0
+    ) {
+      return group.error(`error: unknown command '${this.args[0]}'`, { code: 'commander.unknownCommand' });
+    }
     const suggestion = this.#suggestionFor(options?.code, /'([^'=]*)/u.exec(message)?.[1] ?? '');
-    const shown = this.#withoutSecrets(message);
+    const shown = this.#withoutSecrets(message).replace(
+      ` for '${this.name()}'`,
+      ` for '${(group ?? this).name()}'`,
+    );
     return super.error(suggestion === null ? shown : `${shown}\n(${suggestion})`, options);
+  }
+
+  /** The group, if this is its default command and the line does not name it. */
+  get #typedGroup(): Command | null {
+    const { parent } = this;
+    return parent !== null && defaultCommandOf(parent) === this && parent.args[0] !== this.name()
+      ? parent
+      : null;
   }
 
   get #lacksSecret(): boolean {

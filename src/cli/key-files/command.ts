@@ -1,6 +1,7 @@
 /** Defines `export keys` and `import keys`. The word `keys` may be left out. */
 import { type Command, Option } from 'commander';
 
+import { invalidArgumentError } from '../../wire/errors.ts';
 import { addDefaultCommand } from '../command/command-words.ts';
 import type { RunWithClient } from '../command/context.ts';
 import {
@@ -19,10 +20,7 @@ import { KEY_FILE_FORMATS } from './formats/key-file.ts';
 import type { ImportFlags } from './import-flags.ts';
 
 export function addExportKeysCommand(parent: Command, run: RunWithClient): Command {
-  parent.addHelpText(
-    'after',
-    `\nquorate export keys --help lists the options of quorate export FILE.\n${EXPORT_EXAMPLES}`,
-  );
+  parent.addHelpText('after', LOST_HELP).addHelpText('after', EXPORT_EXAMPLES);
   return addDefaultCommand(parent, 'keys')
     .summary('Export keys to a file (default subcommand)')
     .description(
@@ -54,19 +52,16 @@ export function addExportKeysCommand(parent: Command, run: RunWithClient): Comma
 }
 
 export function addImportKeysCommand(parent: Command, io: Io, run: RunWithClient): Command {
-  parent.addHelpText(
-    'after',
-    `\nquorate import keys --help lists the options and formats of quorate import FILE.\n${IMPORT_EXAMPLES}`,
-  );
+  parent.addHelpText('after', FORMATS_HELP).addHelpText('after', IMPORT_EXAMPLES);
   return addDefaultCommand(parent, 'keys')
-    .summary('Import keys from a file (default subcommand)')
+    .summary('Import keys from a file or directory (default subcommand)')
     .description(
       'Import keys from JSON, YAML, .env or CSV, or from an export of Quorate, Consul or etcd. The entire input is ' +
         'validated first; nothing is written if it is invalid, ambiguous or truncated. Keys that already have their ' +
         'value are not written again. Up to 4,032 changes that fit into one request are one revision. A larger ' +
-        'import says so, writes in batches, and is safe to rerun. TTLs start at import time.',
+        'import says so, writes in batches, and is safe to rerun.',
     )
-    .argument('<FILE>', 'input file, or - for standard input', parseFilePath)
+    .argument('<FILE>', 'input file or directory, or - for standard input', parseFilePath)
     .option(
       '--prefix <PREFIX>',
       'put this before each key; of an export, import only the keys with this prefix',
@@ -97,6 +92,13 @@ export function addImportKeysCommand(parent: Command, io: Io, run: RunWithClient
     .addHelpText('after', FORMATS_HELP)
     .addHelpText('after', IMPORT_EXAMPLES)
     .action(async (file: string, flags: ImportFlags, command: Command) => {
+      if (flags.dryRun !== true && (flags.diff === true || flags.exitCode === true)) {
+        const flag = flags.diff === true ? '--diff' : '--exit-code';
+        throw invalidArgumentError(
+          `${flag} requires --dry-run`,
+          `add --dry-run to compare, or omit ${flag} to write`,
+        );
+      }
       const { importFile } = await import('./import-keys.ts');
       await run(command, (session) => importFile(session, io, file, flags));
     });
@@ -123,11 +125,16 @@ Formats:
   jsonl       quorate export: {"key": K, "value": V} on each line, with "remainingMs": N if the key expires.
               K and V are strings or {"b64": "…"}; any other V is stored as JSON
   consul      consul kv export
-  etcd        etcdctl get --prefix -w json`;
+  etcd        etcdctl get --prefix -w json
+
+The JSON, YAML, NAME.env and CSV files of a directory are imported together, each under its relative path
+without the extension: A=1 in env/prod.env is the key env/prod/A. Hidden entries and Markdown are skipped,
+and any other file is an error.`;
 
 const IMPORT_EXAMPLES = `
 Examples:
   quorate import config.yaml --prefix config/ --prune --dry-run
+  quorate import config/ --prefix config/ --prune --dry-run --diff --exit-code
   quorate import config.jsonl
   consul kv export config/ | quorate import - --format consul
   echo '{"key": "config/color", "value": "blue"}' | quorate import - --if-absent`;

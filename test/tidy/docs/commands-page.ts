@@ -2,6 +2,7 @@
 import type { Command, Option } from 'commander';
 
 import { addClientFlags } from '../../../src/cli/command/client-flags.ts';
+import { defaultCommandOf } from '../../../src/cli/command/command-words.ts';
 import { buildProgram } from '../../../src/cli/program.ts';
 import { toFlagName } from '../../../src/server/config/flag-and-env-names.ts';
 import { SETTINGS } from '../../../src/server/config/setting-definitions.ts';
@@ -36,7 +37,10 @@ function visibleCommands(parent: Command): readonly Command[] {
 }
 
 function sections(command: Command, path: readonly string[], shared: readonly Option[]): readonly string[] {
-  const common = command.options.filter((own) =>
+  // The help of a group includes that of its default command.
+  const implied = defaultCommandOf(command);
+  const { options } = implied ?? command;
+  const common = options.filter((own) =>
     shared.some(({ flags, description }) => flags === own.flags && description === own.description),
   );
   const all = SETTINGS.map(({ key }) => command.options.find(({ long }) => long === toFlagName(key)));
@@ -45,7 +49,7 @@ function sections(command: Command, path: readonly string[], shared: readonly Op
   let help = '';
   command
     .configureHelp({
-      visibleOptions: () => command.options.filter((each) => ![...common, ...settings].includes(each)),
+      visibleOptions: () => options.filter((each) => ![...common, ...settings].includes(each)),
     })
     .configureOutput({ writeOut: (text) => void (help += text) })
     .outputHelp();
@@ -54,6 +58,8 @@ function sections(command: Command, path: readonly string[], shared: readonly Op
     `\`\`\`text\n${help.trimEnd().replaceAll(/ +$/gmu, '')}\n\`\`\``,
     ...(common.length === 0 ? [] : [`Shared options: ${common.length === shared.length ? 'all' : names}.`]),
     ...(settings.length === 0 ? [] : ['Every [setting](settings.md) is also available as an option.']),
-    ...visibleCommands(command).flatMap((each) => sections(each, [...path, each.name()], shared)),
+    ...visibleCommands(command)
+      .filter((each) => each !== implied)
+      .flatMap((each) => sections(each, [...path, each.name()], shared)),
   ];
 }
