@@ -10,6 +10,7 @@ import {
   type ExportHeader,
   type ExportScope,
   type FileEntry,
+  inFile,
   type KeyFile,
   lineError,
 } from './formats/key-file.ts';
@@ -39,7 +40,7 @@ export class Selection {
   /** The age of the oldest export that has an expired entry. */
   #expiredAgeMs = 0;
   /** The entry that the SDK is checking; null once it has read all of them. */
-  #current: { readonly key: string | Uint8Array; readonly line?: number } | null = null;
+  #current: FileEntry | null = null;
 
   /** `readTarget` is called when the entries are first read, and the client has connected by then. */
   constructor(file: KeyFile, flags: ImportFlags, readTarget: () => Target) {
@@ -127,11 +128,11 @@ export class Selection {
   withPlace(error: unknown): unknown {
     if (this.#current === null || !QuorateError.is(error) || !ENTRY_ERRORS.has(error.code)) return error;
     if (error.outcome !== 'not-applied') return error;
-    const { key, line } = this.#current;
-    if (line !== undefined) return lineError(line, error.message);
+    const { key, line, file } = this.#current;
+    if (line !== undefined) return inFile(file, lineError(line, error.message));
     const isNamed = error.code === 'DUPLICATE_KEY' || error.code === 'KEY_TOO_LARGE';
     const place = isNamed ? '' : `key ${JSON.stringify(Buffer.from(key).toString())}: `;
-    return invalidArgumentError(place + error.message);
+    return inFile(file, invalidArgumentError(place + error.message));
   }
 
   /** Returns the TTL with which to write an entry, or the reason to skip it. */
@@ -196,12 +197,15 @@ export class Selection {
 }
 
 /** A name that was pasted with an invisible character would be another key, and `--prune` would delete the intended one. */
-function checkVisible({ key, line }: FileEntry): void {
+function checkVisible({ key, line, file }: FileEntry): void {
   const problem = typeof key === 'string' ? findInvisibleText(key) : null;
   if (problem === null) return;
   const message = `the key ${JSON.stringify(key)} ${problem}`;
   const hint = 'correct the key, or if it is intended, import it from JSON Lines';
-  throw line === undefined ? invalidArgumentError(message, hint) : lineError(line, message, hint);
+  throw inFile(
+    file,
+    line === undefined ? invalidArgumentError(message, hint) : lineError(line, message, hint),
+  );
 }
 
 /** Whether the header of an export covers the key. If not, the file was edited, and the header proves nothing. */

@@ -24,6 +24,8 @@ export interface FileEntry {
   readonly header?: ExportHeader | undefined;
   /** Missing if the format has no line for each key. */
   readonly line?: number;
+  /** The path of the entry's file, if a directory is imported. */
+  readonly file?: string;
 }
 
 export interface KeyFile {
@@ -56,6 +58,12 @@ export interface ExportHeader {
 /** `problem` must not quote a value, which may be a secret. */
 export function lineError(line: number, problem: string, hint?: string): QuorateError {
   return invalidArgumentError(`line ${line}: ${problem}`, hint);
+}
+
+/** Makes an error about the input name its file, if one is given. */
+export function inFile(file: string | undefined, error: QuorateError): QuorateError {
+  if (file === undefined || error.message.startsWith(file)) return error;
+  return invalidArgumentError(`${file}: ${error.message}`, error.details.hint);
 }
 
 const MAX_NAMED = 5;

@@ -13,7 +13,7 @@ import { classifyExport, openKeyLines } from './key-lines.ts';
 import { isEtcdResponse, readConsulExport, readEtcdExport } from './other-stores.ts';
 import { flattenTree, isFields } from './tree.ts';
 
-const EXTENSIONS: ReadonlyMap<string, KeyFileFormat> = new Map([
+export const EXTENSIONS: ReadonlyMap<string, KeyFileFormat> = new Map([
   ['.json', 'json'],
   ['.yaml', 'yaml'],
   ['.yml', 'yaml'],
