@@ -32,17 +32,27 @@ export class JsonError extends Error {
   }
 }
 
+/** The text has more than `maxValues` values. */
+export class TooManyValuesError extends Error {}
+
+export interface DocumentOptions {
+  /** Also accepts both kinds of JavaScript comments and trailing commas, as the configuration of .NET does. */
+  readonly allowsComments?: boolean;
+  /** Counts the values at every level, including objects and lists. */
+  readonly maxValues?: number;
+}
+
 /** Throws a `JsonError`, which quotes nothing from the text but the name of a field. */
 export function parseStrictJson(text: string, revive?: Reviver, onRepetition?: RepetitionHandler): unknown {
   return new JsonReader(text, { revive, onRepetition }).readAll();
 }
 
 /** Like `parseStrictJson`, but returns each number as it is written, in a `JSON.rawJSON`. */
-export function parseJsonKeepingNumbers(text: string): unknown {
-  return new JsonReader(text, { keepsNumbers: true }).readAll();
+export function parseJsonKeepingNumbers(text: string, options?: DocumentOptions): unknown {
+  return new JsonReader(text, { ...options, keepsNumbers: true }).readAll();
 }
 
-interface ReaderOptions {
+interface ReaderOptions extends DocumentOptions {
   readonly revive?: Reviver | undefined;
   readonly onRepetition?: RepetitionHandler | undefined;
   readonly keepsNumbers?: boolean;
@@ -58,14 +68,25 @@ class JsonReader {
   readonly #revive: Reviver;
   readonly #onRepetition: RepetitionHandler | undefined;
   readonly #keepsNumbers: boolean;
+  readonly #allowsComments: boolean;
+  readonly #maxValues: number;
   readonly #names: string[] = [];
+  #values = 0;
   #at = 0;
 
   constructor(
     text: string,
-    { revive = (_name, value) => value, onRepetition, keepsNumbers = false }: ReaderOptions,
+    {
+      revive = (_name, value) => value,
+      onRepetition,
+      keepsNumbers = false,
+      allowsComments = false,
+      maxValues = Infinity,
+    }: ReaderOptions,
   ) {
     this.#keepsNumbers = keepsNumbers;
+    this.#allowsComments = allowsComments;
+    this.#maxValues = maxValues;
     this.#onRepetition = onRepetition;
     this.#text = text;
     this.#revive = revive;
@@ -81,6 +102,10 @@ class JsonReader {
     const first = this.#peek();
     const start = this.#at;
     if (depth > MAX_DEPTH) throw this.#error(`nesting exceeds ${MAX_DEPTH} levels`);
+    this.#values += 1;
+    if (this.#values > this.#maxValues) {
+      throw new TooManyValuesError(`the document has more than ${this.#maxValues} values`);
+    }
     let value: unknown;
     if (first === '{') value = this.#readObject(depth + 1);
     else if (first === '[') value = this.#readArray(name, depth + 1);
@@ -124,6 +149,7 @@ class JsonReader {
     for (readItem(); !this.#skip(end); readItem()) {
       const commaAt = this.#at;
       if (!this.#skip(',')) throw this.#unexpected(`a comma or ${end}`);
+      if (this.#allowsComments && this.#skip(end)) return;
       if (this.#peek() === end) throw this.#error('trailing comma', commaAt);
     }
   }
@@ -156,12 +182,24 @@ class JsonReader {
     return value;
   }
 
-  /** Moves past whitespace, and returns the next character; an empty string at the end. */
+  /** Moves past whitespace and permitted comments, and returns the next character; an empty string at the end. */
   #peek(): string {
-    WHITESPACE.lastIndex = this.#at;
-    WHITESPACE.test(this.#text);
-    this.#at = WHITESPACE.lastIndex;
+    do {
+      WHITESPACE.lastIndex = this.#at;
+      WHITESPACE.test(this.#text);
+      this.#at = WHITESPACE.lastIndex;
+    } while (this.#allowsComments && this.#skipComment());
     return this.#text.charAt(this.#at);
+  }
+
+  #skipComment(): boolean {
+    const isBlock = this.#text.startsWith('/*', this.#at);
+    if (!isBlock && !this.#text.startsWith('//', this.#at)) return false;
+    const terminator = isBlock ? '*/' : '\n';
+    const end = this.#text.indexOf(terminator, this.#at + 2);
+    if (isBlock && end === -1) throw this.#error('the comment is not closed');
+    this.#at = end === -1 ? this.#text.length : end + terminator.length;
+    return true;
   }
 
   #skip(character: string): boolean {
@@ -172,7 +210,11 @@ class JsonReader {
 
   #unexpected(expected: string): JsonError {
     const next = this.#peek();
-    if (next === '/' || next === '#') return this.#error('JSON does not allow comments');
+    if (next === '/' || next === '#') {
+      return this.#error(
+        this.#allowsComments ? 'a comment begins with // or /*' : 'JSON does not allow comments',
+      );
+    }
     if (/\s/u.test(next)) return this.#error('a Unicode space, such as a no-break space; use a plain one');
     if (/[“”„]/u.test(next)) return this.#error('a typographic quotation mark; use "');
     return this.#error(`expected ${expected}${next === '' ? ', but the input ends' : ''}`);

@@ -20,6 +20,8 @@ const FROM_ETCD = 'start an empty cluster, and run quorate import etcd';
 const FROM_MEMBER = `stop etcd cleanly, ${FROM_ETCD} --from-snapshot DATA_DIR/member/snap/db`;
 const FROM_CONSUL = 'from a running Consul cluster: consul kv export | quorate import - --format consul';
 const AS_LINES = 'write a line {"key": K, "value": V} for each key, and pass the file to quorate import';
+export const CONVERSION_HINT =
+  'convert it to JSON or YAML with a parser for its format; to store a whole file as one value, use quorate put KEY - <FILE';
 const FROM_REDIS = `Quorate cannot read Redis files. Read the strings from a running Redis (SCAN, GET), ${AS_LINES}`;
 
 function compressed(program: string, hex: RegExp): FileKind {
@@ -126,10 +128,15 @@ const KINDS = {
     begins: { text: /^\{\s*"(?:format"\s*:\s*"quorate-keys|key"\s*:)/u },
     hint: 'use quorate import FILE to load it into a running cluster',
   },
+  properties: {
+    is: 'a file of Java properties, INI or TOML, which Quorate does not support',
+    begins: { text: /^(?:(?:[#!;].*|[\w-]+ *=.*)?\r?\n)*(?:[\w-]+\.[\w.-]+ *=|\[[\w.-]+\]\r?\n[^]*=)/u },
+    hint: `to import its keys, ${CONVERSION_HINT}`,
+  },
   variables: {
     is: 'an environment file',
     begins: { text: /^(?:(?:#.*)?\r?\n)*(?:export )?[A-Za-z_][\w.]*=/u },
-    hint: 'set QUORATE_… variables in the node environment. To import the variables as keys, run quorate import FILE --format env',
+    hint: 'set QUORATE_… variables in the node environment. To import the variables as keys, run quorate import FILE --format env, but not for Java properties, INI or TOML, whose rules differ',
   },
 } satisfies Record<string, FileKind>;
 
