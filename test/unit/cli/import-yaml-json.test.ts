@@ -113,6 +113,10 @@ profiles: prod
     expect(error).toContain('--documents 1,2');
   });
 
+  test('is not needed if the other documents are empty or null', async () => {
+    expect(await stored('a.yaml', '---\n---\na: 1\n---\nnull\n')).toEqual({ a: '1' });
+  });
+
   test('overlays the fields of the listed documents in their order, and replaces lists', async () => {
     expect(await stored('a.yaml', PROFILES, '--documents 1,3,4')).toEqual({
       'db/host': 'prod',

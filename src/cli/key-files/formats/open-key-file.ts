@@ -184,8 +184,9 @@ function parseJson(text: string, options?: DocumentOptions): unknown {
   try {
     return parseJsonKeepingNumbers(text, options);
   } catch (error) {
-    if (error instanceof TooManyValuesError)
+    if (error instanceof TooManyValuesError) {
       throw invalidArgumentError(error.message, 'split it, or use JSON Lines');
+    }
     if (!(error instanceof JsonError)) throw error;
     const isLines = /^\s*\{.*\}\s*\n\s*\{/u.test(text);
     throw invalidArgumentError(

@@ -27,7 +27,9 @@ export function readPlainScalar(source: string, reject: Reject): unknown {
   if (NULL.test(source)) return null;
   if (JSON_LITERAL.test(source)) return JSON.rawJSON(source);
   if (BOOLEAN.test(source)) return JSON.rawJSON(source.toLowerCase());
-  if (HEXADECIMAL.test(source) && Number.isSafeInteger(Number(source))) return JSON.rawJSON(Number(source));
+  if (HEXADECIMAL.test(source) && Number.isSafeInteger(Number(source))) {
+    return JSON.rawJSON(`${Number(source)}`);
+  }
 
   const rejectedAs = (places: readonly Place[], problem: string, spelling: string, node: unknown = source) =>
     new PlacedScalar((place) =>

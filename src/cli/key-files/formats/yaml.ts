@@ -90,7 +90,10 @@ function splitDocuments(events: readonly Event[]): readonly Event[][] {
 /** Returns the number of the document that is not empty; none if all are. */
 function findOnlyDocument(text: string, documents: readonly Event[][]): readonly number[] {
   const filled = documents
-    .map(([, root], at) => ({ number: at + 1, start: root === undefined ? ABSENT : startOf(root) }))
+    .map(([, root], at) => ({
+      number: at + 1,
+      start: root === undefined || isNull(text, root) ? ABSENT : startOf(root),
+    }))
     .filter(({ start }) => start !== ABSENT);
   const numbers = filled.map(({ number }) => number);
   if (filled.length <= 1) return numbers;
@@ -160,11 +163,7 @@ function checkNodes(text: string, events: readonly Event[]): readonly PlainScala
 }
 
 function checkKey(text: string, key: Event, start: number): void {
-  if (key.type === EVENT_ID.ALIAS) return;
-  if (key.type === EVENT_ID.SCALAR) {
-    const source = text.slice(key.valueStart, key.valueEnd);
-    if (key.style !== SCALAR_STYLE.PLAIN || !/^(?:null|Null|NULL|~|)$/u.test(source)) return;
-  }
+  if (key.type === EVENT_ID.ALIAS || (key.type === EVENT_ID.SCALAR && !isNull(text, key))) return;
   const hint = key.type === EVENT_ID.MAPPING ? TEMPLATE_HINT : 'put it in quotes';
   throw lineError(lineAt(text, start), KEY_NOT_TEXT, hint);
 }
@@ -174,8 +173,9 @@ function checkPlainScalar(text: string, scalar: ScalarEvent, key: Event | undefi
   const error = (problem: string, hint: string) => lineError(lineAt(text, start), problem, hint);
   if (text.slice(scalar.tagStart, scalar.tagEnd) === '!') throw error(UNKNOWN_TAG, INDICATOR_HINT);
   if (scalar.valueStart !== ABSENT || scalar.tagStart !== ABSENT) return;
-  if (scalar.anchorStart !== ABSENT)
+  if (scalar.anchorStart !== ABSENT) {
     throw error('an anchor has no value', `${INDICATOR_HINT}, or write null`);
+  }
   if (key?.type !== EVENT_ID.SCALAR) return;
   AFTER_KEY.lastIndex = key.valueEnd;
   const [colon, hash] = AFTER_KEY.exec(text) ?? [];
@@ -192,6 +192,11 @@ function nameOf(key: unknown): string | undefined {
   const node = key instanceof PlacedScalar ? key.read('value') : key;
   if (JSON.isRawJSON(node)) return node.rawJSON;
   return typeof node === 'string' ? node : undefined;
+}
+
+function isNull(text: string, event: Event): boolean {
+  if (event.type !== EVENT_ID.SCALAR || event.style !== SCALAR_STYLE.PLAIN) return false;
+  return /^(?:null|Null|NULL|~|)$/u.test(text.slice(event.valueStart, event.valueEnd));
 }
 
 function startOf(event: Event): number {
