@@ -1,6 +1,6 @@
 /** The deadline and abort signal of a call that waits for other clients, such as `db.lock`. */
 import { MAX_TIMER_MS } from '../../base/clock.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { QuorateError, timeoutWithoutEffect } from '../../wire/errors.ts';
 import { describeWaitQueue, parseWaitQueue, type WaitQueueKind } from '../../wire/keys/wait-queue-keys.ts';
 import { RESTARTS_ON_PROGRESS, type TimeoutAndSignal } from '../arguments/checked-options.ts';
 import { keyText } from '../arguments/keys.ts';
@@ -147,7 +147,7 @@ export class WaitDeadline {
     if (leftMs > 0) return { ...this.#limits, timeoutMs: Math.min(leftMs, MAX_TIMER_MS) };
     const missed = NOT_IN_TIME[parseWaitQueue(this.#waitQueue)?.kind ?? 'lock'];
     const message = `${describeWaitQueue(this.#waitQueue)} ${missed} within ${this.#limits.timeoutMs} ms`;
-    throw new QuorateError('TIMEOUT', message, { outcome: 'not-applied' });
+    throw timeoutWithoutEffect(message);
   }
 
   /**

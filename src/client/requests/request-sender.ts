@@ -1,6 +1,6 @@
 /** Sends the requests of all SDK methods, with their deadlines. */
 import { MAX_TIMER_MS } from '../../base/clock.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { timeoutWithoutEffect } from '../../wire/errors.ts';
 import type { AnyQuery, Operation, Query } from '../../wire/messages/client-protocol.ts';
 import {
   checkReadOptions,
@@ -191,7 +191,7 @@ export class RequestSender {
       const timeoutMs = leftMs();
       if (timeoutMs > 0) return { ...limits, timeoutMs };
       const message = `the call did not finish within ${limits.timeoutMs} ms`;
-      throw new QuorateError('TIMEOUT', message, { outcome: 'not-applied' });
+      throw timeoutWithoutEffect(message);
     };
   }
 }

@@ -1,4 +1,4 @@
-import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
+import { invalidArgumentError, QuorateError, timeoutWithoutEffect } from '../../wire/errors.ts';
 import { checkArgumentCount, checkNoOptions } from '../../wire/extra-arguments.ts';
 import type { KeyRange } from '../../wire/messages/client-protocol.ts';
 import { reportCallers } from '../arguments/caller-stack.ts';
@@ -280,7 +280,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
       const waitMs = leftMs();
       if (waitMs <= 0) {
         const message = `the cache did not reach revision ${revision} within ${timeoutMs} ms`;
-        throw new QuorateError('TIMEOUT', message, NO_EFFECT);
+        throw timeoutWithoutEffect(message);
       }
       const undo = [driver.schedule(waitMs, wake), driver.onAbort(signal, wake)];
       await this.#changed.wait();
@@ -424,8 +424,6 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
     }
   }
 }
-
-const NO_EFFECT = { outcome: 'not-applied' } as const;
 
 /**
  * An async condition variable: `notifyAll` wakes all waiters, and each then checks its own condition again.

@@ -8,6 +8,7 @@ import {
   errorWithHint,
   type Outcome,
   QuorateError,
+  timeoutWithoutEffect,
   withoutStackTrace,
 } from '../../../wire/errors.ts';
 import { describeFailures } from '../../../wire/names/endpoints.ts';
@@ -174,7 +175,7 @@ export function queueTimeoutError(request: PendingRequest, now: Millis): Quorate
   const waitedMs = Math.round(now - request.submittedAt);
   const never = request.attempts === 0 ? ' and was never sent' : '';
   const message = `the request waited ${waitedMs} ms in the client queue${never}`;
-  return new QuorateError('TIMEOUT', message, { outcome: 'not-applied' });
+  return timeoutWithoutEffect(message);
 }
 
 export function noLeaderError(links: readonly NodeConnection[]): QuorateError {
@@ -209,7 +210,7 @@ export function watchStalledError({ nodeId }: { readonly nodeId: string }): Quor
 }
 
 export function watchStartTimeoutError(): QuorateError {
-  return new QuorateError('TIMEOUT', 'timed out creating the watch', { outcome: 'not-applied' });
+  return timeoutWithoutEffect('timed out creating the watch');
 }
 
 export function protocolViolation(link: NodeConnection, what: string): QuorateError {
