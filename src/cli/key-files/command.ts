@@ -26,8 +26,8 @@ export function addExportKeysCommand(parent: Command, run: RunWithClient): Comma
     .description(
       "Export keys, values and remaining TTLs at a single revision as JSON Lines. Leased keys use the lease's " +
         'remaining TTL. Lock and queue keys are excluded; use quorate snapshot save for a full backup. FILE is ' +
-        'replaced only when the export is complete. An existing FILE must be empty or an earlier export, and an ' +
-        'export without keys does not replace one that has keys.',
+        'replaced only when the export is complete. An existing FILE must be empty or an earlier export of the same ' +
+        'prefix and cluster, and an export without keys does not replace one that has keys.',
     )
     .argument('[FILE]', 'output file, or - for standard output', parseOutputPath, '-')
     .option('--prefix <PREFIX>', 'export only keys with this prefix', utf8Parser('prefix'))
@@ -59,7 +59,8 @@ export function addImportKeysCommand(parent: Command, io: Io, run: RunWithClient
       'Import keys from JSON, YAML, .env or CSV, or from an export of Quorate, Consul or etcd. The entire input is ' +
         'validated first; nothing is written if it is invalid, ambiguous or truncated. Keys that already have their ' +
         'value are not written again. Up to 4,032 changes that fit into one request are one revision. A larger ' +
-        'import says so, writes in batches, and is safe to rerun.',
+        'import says so, writes in batches, and is safe to rerun. The age of an export is subtracted from its TTLs, ' +
+        'and its expired, lock and queue keys are skipped.',
     )
     .argument('<FILE>', 'input file or directory, or - for standard input', parseFilePath)
     .option(
@@ -120,7 +121,7 @@ Examples:
 const FORMATS_HELP = `
 Formats:
   json, yaml  {"db": {"port": 5432}} is the key db/port. Numbers stay as written, a list is JSON, null is no key
-  env         NAME=VALUE on each line; variables are not expanded
+  env         NAME=VALUE on each line; variables and ambiguous escapes are rejected outside of single quotes
   csv         a header row with the columns key and value
   jsonl       quorate export: {"key": K, "value": V} on each line, with "remainingMs": N if the key expires.
               K and V are strings or {"b64": "…"}; any other V is stored as JSON
