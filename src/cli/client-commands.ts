@@ -1,14 +1,14 @@
 /** The commands of `main-client.ts`. `select-program.ts` repeats their names. */
 import type { Command } from 'commander';
 
-import { addClientFlags } from './command/client-flags.ts';
-import type { RunWithClient } from './command/context.ts';
-import { DATA_COMMANDS } from './data/commands.ts';
-import { addLockAndElectCommands } from './lock/command.ts';
-import { addLockListCommands } from './lock/list-commands.ts';
-import { addQueueCommands } from './queue/command.ts';
+import { addClientFlags } from './arguments/client-flags.ts';
+import type { RunWithClient } from './arguments/context.ts';
+import { DATA_COMMANDS } from './commands/data/commands.ts';
+import { addLockAndElectCommands } from './commands/lock/command.ts';
+import { addLockListCommands } from './commands/lock/list-commands.ts';
+import { addQueueCommands } from './commands/queue/command.ts';
+import { addStatusCommand } from './commands/status/command.ts';
 import type { AddCommands } from './run-program.ts';
-import { addStatusCommand } from './status/command.ts';
 
 /** The functions that define the commands, by the names and aliases that each defines. */
 export const CLIENT_COMMANDS: readonly (readonly [string, AddCommands])[] = [

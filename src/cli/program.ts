@@ -1,33 +1,33 @@
 /** The program with all commands. The code of a command's action is loaded when it runs. */
 import type { Command } from 'commander';
 
-import { addAccessCommands } from './access/command.ts';
-import { addBenchCommand } from './bench/command.ts';
-import { addCertsCommand } from './certs/command.ts';
-import { addClientFlags, readClientFlags } from './command/client-flags.ts';
-import { shortenHelp } from './command/short-help.ts';
-import { addCompletionCommands } from './completion/command.ts';
-import { addContextCommands } from './context/command.ts';
-import { addDataCommands } from './data/commands.ts';
-import { addDemoCommand } from './demo/command.ts';
-import { addDoctorCommand } from './doctor/command.ts';
-import { addDrillCommands } from './drill/command.ts';
-import { addInitCommand } from './init/command.ts';
-import { addInspectCommands } from './inspect/command.ts';
-import { addExportKeysCommand, addImportKeysCommand } from './key-files/command.ts';
-import { addLockAndElectCommands } from './lock/command.ts';
-import { addLockListCommands } from './lock/list-commands.ts';
-import { addMemberCommands } from './member/command.ts';
-import { addMigrationCommands } from './migration/command.ts';
-import { addPlacementCommands } from './placement/command.ts';
-import { addQueueCommands } from './queue/command.ts';
-import { addRecoverCommand } from './recover/command.ts';
+import { addClientFlags, readClientFlags } from './arguments/client-flags.ts';
+import { shortenHelp } from './arguments/short-help.ts';
+import { addAccessCommands } from './commands/access/command.ts';
+import { addBenchCommand } from './commands/bench/command.ts';
+import { addCertsCommand } from './commands/certs/command.ts';
+import { addCompletionCommands } from './commands/completion/command.ts';
+import { addContextCommands } from './commands/context/command.ts';
+import { addDataCommands } from './commands/data/commands.ts';
+import { addDemoCommand } from './commands/demo/command.ts';
+import { addDoctorCommand } from './commands/doctor/command.ts';
+import { addDrillCommands } from './commands/drill/command.ts';
+import { addInitCommand } from './commands/init/command.ts';
+import { addInspectCommands } from './commands/inspect/command.ts';
+import { addExportKeysCommand, addImportKeysCommand } from './commands/key-files/command.ts';
+import { addLockAndElectCommands } from './commands/lock/command.ts';
+import { addLockListCommands } from './commands/lock/list-commands.ts';
+import { addMemberCommands } from './commands/member/command.ts';
+import { addMigrationCommands } from './commands/migration/command.ts';
+import { addPlacementCommands } from './commands/placement/command.ts';
+import { addQueueCommands } from './commands/queue/command.ts';
+import { addRecoverCommand } from './commands/recover/command.ts';
+import { addSnapshotCommands } from './commands/snapshot/command.ts';
+import { addConfigCommands, addStartCommand } from './commands/start/command.ts';
+import { addStatusCommand } from './commands/status/command.ts';
+import { addTransferCommand } from './commands/transfer/command.ts';
 import { createProgram, type ProgramContext, runInterruptible, runProgram } from './run-program.ts';
-import { addSnapshotCommands } from './snapshot/command.ts';
-import { addConfigCommands, addStartCommand } from './start/command.ts';
-import { addStatusCommand } from './status/command.ts';
 import type { Io } from './terminal/io.ts';
-import { addTransferCommand } from './transfer/command.ts';
 
 /** The commands that `quorate --help` describes. It only names the others, so that it stays short. */
 const USUAL_COMMANDS = new Set(

@@ -4,7 +4,7 @@ import type { Command } from 'commander';
 
 import { MAX_TIMER_MS } from '../base/clock.ts';
 import { errorWithHint } from '../wire/errors.ts';
-import { maskSecrets } from './command/secrets.ts';
+import { maskSecrets } from './arguments/secrets.ts';
 import { type AddCommands, runProgram } from './run-program.ts';
 import { guardAgainstClosedTerminal } from './terminal/closed-terminal.ts';
 import { EXIT } from './terminal/exit-codes.ts';

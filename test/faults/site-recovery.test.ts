@@ -6,7 +6,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 
-import { sendRecoveryRequest } from '../../src/cli/recover/recover.ts';
+import { sendRecoveryRequest } from '../../src/cli/commands/recover/recover.ts';
 import { connect } from '../../src/client/index.ts';
 import { recover } from '../../src/restore/recovery/procedure.ts';
 import type { RecoveryStep } from '../../src/server/recovery/steps.ts';

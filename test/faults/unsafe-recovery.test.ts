@@ -5,7 +5,7 @@
 import { cp, rename, rm } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 
-import { sendRecoveryRequest } from '../../src/cli/recover/recover.ts';
+import { sendRecoveryRequest } from '../../src/cli/commands/recover/recover.ts';
 import type { RecoveryStep } from '../../src/server/recovery/steps.ts';
 import { type CommandResult, quorate } from '../process/cli/cli-process.ts';
 import { caughtUp, stateOf } from '../support/agreement.ts';

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 
-import { assertPortsFree, assignPorts } from '../../src/cli/demo/ports.ts';
+import { assertPortsFree, assignPorts } from '../../src/cli/commands/demo/ports.ts';
 import { record } from '../tidy/manifest.ts';
 import { freePorts, isFree } from './harness/free-ports.ts';
 import { Leftovers } from './harness/leftovers.ts';

@@ -2,9 +2,9 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 
-import { toPem } from '../../src/cli/certs/authority.ts';
-import type { CertificateSubject, CertificateWithKey } from '../../src/cli/certs/certificate.ts';
-import { issueCertificate } from '../../src/cli/certs/certificate.ts';
+import { toPem } from '../../src/cli/commands/certs/authority.ts';
+import type { CertificateSubject, CertificateWithKey } from '../../src/cli/commands/certs/certificate.ts';
+import { issueCertificate } from '../../src/cli/commands/certs/certificate.ts';
 import type { TlsKeys } from '../../src/transport/sockets/tls-keys.ts';
 import { TLS_FILES } from '../../src/wire/defaults.ts';
 import type { ExternalAuthority } from './external-authorities.ts';

@@ -6,12 +6,12 @@ import { expect, test } from 'vitest';
 
 import * as adminClient from '../../src/admin/client.ts';
 import * as faults from '../../src/admin/faults.ts';
-import * as drillProbe from '../../src/cli/drill/probe-client.ts';
-import * as init from '../../src/cli/init/command.ts';
-import * as lockCommand from '../../src/cli/lock/run-under-lock.ts';
-import * as memberCommand from '../../src/cli/member/actions.ts';
-import * as download from '../../src/cli/snapshot/download.ts';
-import * as watchCluster from '../../src/cli/snapshot/watch-cluster.ts';
+import * as drillProbe from '../../src/cli/commands/drill/probe-client.ts';
+import * as init from '../../src/cli/commands/init/command.ts';
+import * as lockCommand from '../../src/cli/commands/lock/run-under-lock.ts';
+import * as memberCommand from '../../src/cli/commands/member/actions.ts';
+import * as download from '../../src/cli/commands/snapshot/download.ts';
+import * as watchCluster from '../../src/cli/commands/snapshot/watch-cluster.ts';
 import * as lock from '../../src/client/coordination/lock-handle.ts';
 import * as registration from '../../src/client/coordination/registration.ts';
 import * as sdk from '../../src/client/engine/rules/timeouts-and-limits.ts';

@@ -9,7 +9,7 @@
  *
  * The new leader records what it has measured. If it was started during the outage, it records an outage of
  * unknown length. A follower adds its own record if it has measured much more than the event log shows, and
- * `quorate report` prefers the longest record for the same terms (cli/drill/failovers.ts).
+ * `quorate report` prefers the longest record for the same terms (cli/commands/drill/failovers.ts).
  */
 
 import type { FailoverRecord as ReportedFailover } from '../../admin/event-log.ts';

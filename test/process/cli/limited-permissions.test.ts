@@ -1,7 +1,7 @@
 /** @module-tag long */
 import { expect, test } from 'vitest';
 
-import { fetchAccess, sendChanges } from '../../../src/cli/access/access-client.ts';
+import { fetchAccess, sendChanges } from '../../../src/cli/commands/access/access-client.ts';
 import { parseGrants } from '../../../src/server/access/authorization/rules-parser.ts';
 import { Cluster } from '../../support/harness/cluster.ts';
 import { quorate } from './cli-process.ts';

@@ -4,7 +4,7 @@ import { rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 
-import { sendRecoveryRequest } from '../../../src/cli/recover/recover.ts';
+import { sendRecoveryRequest } from '../../../src/cli/commands/recover/recover.ts';
 import { caughtUp, stateOf } from '../../support/agreement.ts';
 import { type Cluster, type LocalNode, planCluster, startCluster } from '../../support/cluster.ts';
 import { endpointsOf } from '../../support/harness/cluster.ts';

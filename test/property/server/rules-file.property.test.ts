@@ -2,7 +2,7 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
 import { escapeControlCharacters } from '../../../src/base/printable.ts';
-import { formatRules } from '../../../src/cli/access/rules-printer.ts';
+import { formatRules } from '../../../src/cli/commands/access/rules-printer.ts';
 import type { AccessChange } from '../../../src/kv/access/changes.ts';
 import { diffRules } from '../../../src/kv/access/difference.ts';
 import { type AccessRules, type Grant, NO_RULES } from '../../../src/kv/access/rules.ts';

@@ -6,14 +6,14 @@ import { Command, CommanderError, InvalidArgumentError } from 'commander';
 
 import { MAX_TIMER_MS } from '../../../src/base/clock.ts';
 import { UNITS } from '../../../src/base/units.ts';
-import { addOutputFlag } from '../../../src/cli/command/client-flags.ts';
-import { configureCommander, toUsageError } from '../../../src/cli/command/commander-setup.ts';
+import { addOutputFlag } from '../../../src/cli/arguments/client-flags.ts';
+import { configureCommander, toUsageError } from '../../../src/cli/arguments/commander-setup.ts';
 import {
   applyEnvVariables,
   choiceParser,
   integerParser,
   quantityParser,
-} from '../../../src/cli/command/flags.ts';
+} from '../../../src/cli/arguments/flags.ts';
 import { wantsJson } from '../../../src/cli/run-program.ts';
 import { EXIT, exitCodeOf } from '../../../src/cli/terminal/exit-codes.ts';
 import { formatError, hasColor, toQuorateError } from '../../../src/cli/terminal/format-error.ts';

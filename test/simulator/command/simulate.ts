@@ -4,7 +4,7 @@
  */
 import { randomInt } from 'node:crypto';
 
-import { createOutput } from '../../../src/cli/command/client-flags.ts';
+import { createOutput } from '../../../src/cli/arguments/client-flags.ts';
 import { EXIT, type ExitCode } from '../../../src/cli/terminal/exit-codes.ts';
 import type { Io } from '../../../src/cli/terminal/io.ts';
 import type { Output } from '../../../src/cli/terminal/output.ts';

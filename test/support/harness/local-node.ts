@@ -32,7 +32,7 @@ export interface NodePlan {
 
 export const MAIN = fileURLToPath(new URL('../../../dist/bin/quorate.js', import.meta.url));
 /**
- * The nodes share one machine, so each gets one background thread of V8, as in src/cli/demo/node-process.ts.
+ * The nodes share one machine, so each gets one background thread of V8, as in src/cli/commands/demo/node-process.ts.
  */
 const ONE_V8_THREAD = '--v8-pool-size=1';
 /** The process must be in the control group before it starts, because Node chooses its memory limits then. */

@@ -1,8 +1,8 @@
 /** Generates docs/reference/commands.md from the table of commands: each section is the help of a command. */
 import type { Command, Option } from 'commander';
 
-import { addClientFlags } from '../../../src/cli/command/client-flags.ts';
-import { defaultCommandOf } from '../../../src/cli/command/command-words.ts';
+import { addClientFlags } from '../../../src/cli/arguments/client-flags.ts';
+import { defaultCommandOf } from '../../../src/cli/arguments/command-words.ts';
 import { buildProgram } from '../../../src/cli/program.ts';
 import { toFlagName } from '../../../src/server/config/flag-and-env-names.ts';
 import { SETTINGS } from '../../../src/server/config/setting-definitions.ts';

@@ -8,7 +8,7 @@ import { type ParamSchemas, parseQuery } from '../../../src/admin/params.ts';
 import { ROUTES } from '../../../src/admin/routes.ts';
 import { MAX_TIMER_MS } from '../../../src/base/clock.ts';
 import { parseQuantity } from '../../../src/base/units.ts';
-import { applyEnvVariables } from '../../../src/cli/command/flags.ts';
+import { applyEnvVariables } from '../../../src/cli/arguments/flags.ts';
 import { buildProgram } from '../../../src/cli/program.ts';
 import { toFlagName } from '../../../src/server/config/flag-and-env-names.ts';
 import { SETTINGS } from '../../../src/server/config/setting-definitions.ts';

@@ -5,8 +5,8 @@ import path from 'node:path';
 import { PassThrough } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 
-import { addClientFlags } from '../../../src/cli/command/client-flags.ts';
-import { resolveConnection } from '../../../src/cli/command/resolve-connection.ts';
+import { addClientFlags } from '../../../src/cli/arguments/client-flags.ts';
+import { resolveConnection } from '../../../src/cli/arguments/resolve-connection.ts';
 import { buildProgram, runCli } from '../../../src/cli/program.ts';
 import type { Io } from '../../../src/cli/terminal/io.ts';
 import { connect, type Db } from '../../../src/client/index.ts';

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 
-import { addClientFlags } from '../../../src/cli/command/client-flags.ts';
-import { resolveConnection } from '../../../src/cli/command/resolve-connection.ts';
+import { addClientFlags } from '../../../src/cli/arguments/client-flags.ts';
+import { resolveConnection } from '../../../src/cli/arguments/resolve-connection.ts';
 import { buildProgram, runCli } from '../../../src/cli/program.ts';
 import { connectionFromEnvironment } from '../../../src/client/nodejs/environment.ts';
 import { StoreNode } from '../client/store-node.ts';

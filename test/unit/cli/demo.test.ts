@@ -5,15 +5,15 @@ import path from 'node:path';
 import { Command } from 'commander';
 import { describe, expect, test, vi } from 'vitest';
 
-import { addDataCommands } from '../../../src/cli/data/commands.ts';
+import { addDataCommands } from '../../../src/cli/commands/data/commands.ts';
 import {
   deleteDirectoryIfTemporary,
   prepareDataDirectory,
   readMarkerFile,
-} from '../../../src/cli/demo/data-directory.ts';
-import { assertPortsFree, assignPorts, isPortFree } from '../../../src/cli/demo/ports.ts';
-import { splitWords } from '../../../src/cli/demo/shell.ts';
-import { SHELL_COMMANDS } from '../../../src/cli/demo/shell-program.ts';
+} from '../../../src/cli/commands/demo/data-directory.ts';
+import { assertPortsFree, assignPorts, isPortFree } from '../../../src/cli/commands/demo/ports.ts';
+import { splitWords } from '../../../src/cli/commands/demo/shell.ts';
+import { SHELL_COMMANDS } from '../../../src/cli/commands/demo/shell-program.ts';
 import { runCli } from '../../../src/cli/program.ts';
 import { fakeIo } from './fake-io.ts';
 

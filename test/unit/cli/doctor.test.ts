@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 
-import { pollUntilFindingsStable, printDiagnosis } from '../../../src/cli/doctor/doctor.ts';
-import { drillRejectionReason } from '../../../src/cli/drill/run-drill.ts';
+import { pollUntilFindingsStable, printDiagnosis } from '../../../src/cli/commands/doctor/doctor.ts';
+import { drillRejectionReason } from '../../../src/cli/commands/drill/run-drill.ts';
 import { Output } from '../../../src/cli/terminal/output.ts';
 import { diagnose, unhealthyReason } from '../../../src/health/diagnose.ts';
 import {

@@ -5,7 +5,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 
 import { nodeClient } from '../../../src/cli/cluster/node-client.ts';
-import { downloadSnapshot } from '../../../src/cli/snapshot/download.ts';
+import { downloadSnapshot } from '../../../src/cli/commands/snapshot/download.ts';
 
 const OPTIONS = { connection: { endpoints: '' }, timeoutMs: 50, interrupt: new AbortController().signal };
 

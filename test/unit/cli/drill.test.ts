@@ -2,12 +2,12 @@ import { expect, test } from 'vitest';
 
 import type { DrillRecord, FailoverRecord } from '../../../src/admin/event-log.ts';
 import type { NodeStatus } from '../../../src/admin/status.ts';
-import type { ProbeCall } from '../../../src/cli/drill/client-impact.ts';
-import { longestGapBefore, measureClientImpact } from '../../../src/cli/drill/client-impact.ts';
-import { summarizeDrills } from '../../../src/cli/drill/drill-records.ts';
-import { computeReliability, distinctOutages } from '../../../src/cli/drill/failovers.ts';
-import { printFailureHistory } from '../../../src/cli/drill/print-results.ts';
-import { drillRejectionReason, requireLeaderForDrill } from '../../../src/cli/drill/run-drill.ts';
+import type { ProbeCall } from '../../../src/cli/commands/drill/client-impact.ts';
+import { longestGapBefore, measureClientImpact } from '../../../src/cli/commands/drill/client-impact.ts';
+import { summarizeDrills } from '../../../src/cli/commands/drill/drill-records.ts';
+import { computeReliability, distinctOutages } from '../../../src/cli/commands/drill/failovers.ts';
+import { printFailureHistory } from '../../../src/cli/commands/drill/print-results.ts';
+import { drillRejectionReason, requireLeaderForDrill } from '../../../src/cli/commands/drill/run-drill.ts';
 import { Output } from '../../../src/cli/terminal/output.ts';
 import type { ClusterReport } from '../../../src/health/report.ts';
 import { knownStatus } from '../../support/known-status.ts';

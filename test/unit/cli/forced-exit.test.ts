@@ -2,8 +2,8 @@ import { readdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 
-import { createOutput } from '../../../src/cli/command/client-flags.ts';
-import { saveAtomically } from '../../../src/cli/snapshot/atomic-save.ts';
+import { createOutput } from '../../../src/cli/arguments/client-flags.ts';
+import { saveAtomically } from '../../../src/cli/commands/snapshot/atomic-save.ts';
 import { StagingDirectory } from '../../../src/restore/backups/staging-directory.ts';
 import { temporaryDirectory } from '../storage/fixtures.ts';
 import { fakeIo } from './fake-io.ts';

@@ -2,9 +2,9 @@ import { readdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, test, vi } from 'vitest';
 
-import { prepareDataDirectory } from '../../../src/cli/demo/data-directory.ts';
+import { prepareDataDirectory } from '../../../src/cli/commands/demo/data-directory.ts';
+import { writeSnapshotFile } from '../../../src/cli/commands/snapshot/snapshot-file.ts';
 import { runCli } from '../../../src/cli/program.ts';
-import { writeSnapshotFile } from '../../../src/cli/snapshot/snapshot-file.ts';
 import { encodeStateAsBackup } from '../../../src/restore/backups/backup-of-state.ts';
 import { restoreNewCluster } from '../../../src/restore/backups/new-cluster.ts';
 import { noncriticalWriteError } from '../../../src/storage/contract/errors.ts';

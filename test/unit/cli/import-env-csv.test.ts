@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
 
-import { readEnv } from '../../../src/cli/key-files/formats/env.ts';
+import { readEnv } from '../../../src/cli/commands/key-files/formats/env.ts';
 import { contents, importFile, store, useImportFixture } from './import-fixture.ts';
 
 useImportFixture();

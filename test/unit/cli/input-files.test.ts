@@ -5,7 +5,7 @@ import path from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 
-import { resolveEtcdAddress } from '../../../src/cli/migration/etcd-address.ts';
+import { resolveEtcdAddress } from '../../../src/cli/commands/migration/etcd-address.ts';
 import { runCli } from '../../../src/cli/program.ts';
 import { connect } from '../../../src/client/index.ts';
 import { readCertificates } from '../../../src/client/nodejs/tls-certificates.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-import { findLostKeys } from '../../../src/cli/key-files/lost-keys.ts';
+import { findLostKeys } from '../../../src/cli/commands/key-files/lost-keys.ts';
 
 /**
  * Each row is the name of a key, its create and modification revisions in the directory, and its revision in

@@ -19,8 +19,8 @@ const FREE_BLOCKS = `function freeBlocks(mib) {
 /** Runs `steps`, and returns what the `trimIfIdle` after them has done. The event loop counts as idle. */
 async function trimAfter(steps: string, flags: readonly string[] = []) {
   const program = `
-    import { MallocTrimmer } from ${source('cli/start/malloc-trimmer.ts')};
-    import { withoutWarnings } from ${source('cli/start/without-warnings.ts')};
+    import { MallocTrimmer } from ${source('cli/commands/start/malloc-trimmer.ts')};
+    import { withoutWarnings } from ${source('cli/commands/start/without-warnings.ts')};
     import { readProcessStats } from ${source('server/metrics/process-stats.ts')};
     ${FREE_BLOCKS}
     let utilization = 0;

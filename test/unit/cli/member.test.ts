@@ -1,7 +1,7 @@
 import { createServer } from 'node:http';
 import { expect, onTestFinished, test } from 'vitest';
 
-import { changeMembers } from '../../../src/cli/member/actions.ts';
+import { changeMembers } from '../../../src/cli/commands/member/actions.ts';
 import { Output } from '../../../src/cli/terminal/output.ts';
 import { knownStatus } from '../../support/known-status.ts';
 import { fakeIo } from './fake-io.ts';

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 
-import { readNextSettings } from '../../../src/cli/start/next-settings.ts';
+import { readNextSettings } from '../../../src/cli/commands/start/next-settings.ts';
 
 test('the next-start check rereads a configuration file, but not a pipe', async () => {
   const dir = await mkdtemp(path.join(tmpdir(), 'quorate-next-settings-'));

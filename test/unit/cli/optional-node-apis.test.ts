@@ -2,7 +2,7 @@
 import vm from 'node:vm';
 import { expect, onTestFinished, test, vi } from 'vitest';
 
-import { tuneV8 } from '../../../src/cli/start/v8-tuning.ts';
+import { tuneV8 } from '../../../src/cli/commands/start/v8-tuning.ts';
 
 function removeDuringTest<T extends object>(owner: T, name: keyof T): void {
   const original = owner[name];

@@ -2,7 +2,7 @@ import { chmod, lstat, mkdir, open, readdir, readFile, stat, symlink, writeFile 
 import path from 'node:path';
 import { describe, expect, test } from 'vitest';
 
-import { splitLine } from '../../../src/cli/command/command-words.ts';
+import { splitLine } from '../../../src/cli/arguments/command-words.ts';
 import { buildProgram, runCli } from '../../../src/cli/program.ts';
 import { PRIVATE_OUTPUTS } from '../../../src/cli/terminal/private-output.ts';
 import { connect } from '../../../src/client/index.ts';

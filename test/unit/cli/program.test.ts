@@ -3,9 +3,9 @@ import { PassThrough } from 'node:stream';
 import type { Command } from 'commander';
 import { describe, expect, test, vi } from 'vitest';
 
+import { collectOptions, findCommand } from '../../../src/cli/arguments/command-words.ts';
+import { maskSecrets } from '../../../src/cli/arguments/secrets.ts';
 import { CLIENT_COMMANDS, clientCommandsFor } from '../../../src/cli/client-commands.ts';
-import { collectOptions, findCommand } from '../../../src/cli/command/command-words.ts';
-import { maskSecrets } from '../../../src/cli/command/secrets.ts';
 import { addAllCommands, buildProgram, runCli } from '../../../src/cli/program.ts';
 import { type AddCommands, createProgram } from '../../../src/cli/run-program.ts';
 import { CLIENT_COMMAND_NAMES } from '../../../src/cli/select-program.ts';

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 
-import { splitLine } from '../../../src/cli/command/command-words.ts';
-import { ENDLESS_COMMANDS } from '../../../src/cli/command/waiting.ts';
+import { splitLine } from '../../../src/cli/arguments/command-words.ts';
+import { ENDLESS_COMMANDS } from '../../../src/cli/arguments/waiting.ts';
 import { buildProgram } from '../../../src/cli/program.ts';
 import { Progress } from '../../../src/cli/terminal/progress.ts';
 import { LoggedSteps, ProgressSteps } from '../../../src/cli/terminal/progress-steps.ts';

@@ -3,9 +3,9 @@ import path from 'node:path';
 import { Readable, Writable } from 'node:stream';
 import { expect, test } from 'vitest';
 
+import { writeSnapshotFile } from '../../../src/cli/commands/snapshot/snapshot-file.ts';
+import { SnapshotOutput } from '../../../src/cli/commands/snapshot/standard-streams.ts';
 import { runCli } from '../../../src/cli/program.ts';
-import { writeSnapshotFile } from '../../../src/cli/snapshot/snapshot-file.ts';
-import { SnapshotOutput } from '../../../src/cli/snapshot/standard-streams.ts';
 import { survivorDirectory } from '../restore/inspection/survivor.ts';
 import { temporaryDirectory } from '../storage/fixtures.ts';
 import { fakeIo } from './fake-io.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-import { collectGrpcGarbage, heapGrowthPercent } from '../../../src/cli/start/v8-tuning.ts';
+import { collectGrpcGarbage, heapGrowthPercent } from '../../../src/cli/commands/start/v8-tuning.ts';
 
 const MIB = 1024 * 1024;
 

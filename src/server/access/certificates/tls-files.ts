@@ -35,7 +35,7 @@ export interface NodeKeys extends TlsFileContents {
 const PEM = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/gu;
 /**
  * The hint in errors about TLS files. `quorate start` replaces it with the exact `quorate certs` command for
- * its node (cli/start/recovery-hints.ts).
+ * its node (cli/commands/start/recovery-hints.ts).
  */
 export const CERTS_HINT = "run quorate certs to generate the cluster's certificates";
 
