@@ -67,13 +67,6 @@ export type {
 } from './coordination/listings.ts';
 export type { LockHandle, LockOptions } from './coordination/lock-handle.ts';
 export type { LockContender, LockStatus } from './coordination/lock-status.ts';
-export type { ListJobsOptions, PurgeOptions, Queue } from './coordination/queue.ts';
-export type { JobBatchOptions } from './coordination/queue-changes.ts';
-export type { Job, JobHolder, JobInfo, JobSchedule, JobScheduleRun } from './coordination/queue-job.ts';
-export type { LastRun } from './coordination/queue-last-runs.ts';
-export type { ScheduleInfo, ScheduleOptions } from './coordination/queue-schedule.ts';
-export type { QueueCounts } from './coordination/queue-store.ts';
-export type { JobHandler, WorkOptions } from './coordination/queue-worker.ts';
 export type { RegistrationOptions } from './coordination/registration.ts';
 export type { Semaphore } from './coordination/semaphore.ts';
 export type { WaitOptions } from './coordination/wait-deadline.ts';
@@ -111,6 +104,13 @@ export type { Lease } from './leases/lease.ts';
 export type { GrantedLease, LeaseDetails, LeaseLimit, LeaseState, Leases } from './leases/leases.ts';
 export type { SessionState, Sessions } from './leases/sessions.ts';
 export type { Namespace } from './namespace.ts';
+export type { JobBatchOptions } from './queues/changes.ts';
+export type { Job, JobHolder, JobInfo, JobSchedule, JobScheduleRun } from './queues/job.ts';
+export type { LastRun } from './queues/last-runs.ts';
+export type { ListJobsOptions, PurgeOptions, Queue } from './queues/queue.ts';
+export type { ScheduleInfo, ScheduleOptions } from './queues/schedule.ts';
+export type { QueueCounts } from './queues/store.ts';
+export type { JobHandler, WorkOptions } from './queues/worker.ts';
 export type { TracedCall } from './requests/platform.ts';
 export type { ResolvedResult, ResolvedWrite } from './requests/resolve-write.ts';
 export type {

@@ -24,12 +24,12 @@ import {
 import { lock, tryLock, withLock } from './coordination/lock.ts';
 import type { CoordinationContext, LockHandle, LockOptions } from './coordination/lock-handle.ts';
 import { type LockStatus, lockStatus } from './coordination/lock-status.ts';
-import { Queue } from './coordination/queue.ts';
 import { keepRegistered, type RegistrationOptions } from './coordination/registration.ts';
 import { Semaphore } from './coordination/semaphore.ts';
 import { Keyspace } from './keyspace/keyspace.ts';
 import type { Lease } from './leases/lease.ts';
 import { Leases } from './leases/leases.ts';
+import { Queue } from './queues/queue.ts';
 
 const NO_OPTIONS = {};
 

@@ -10,11 +10,11 @@ import { IDENTITY_CODEC } from '../arguments/codec.ts';
 import type { Entry } from '../arguments/entry.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
 import type { CallOptions } from '../arguments/options.ts';
+import { type QueueCounts, QueueStore } from '../queues/store.ts';
 import { untraced } from '../requests/untraced.ts';
 import type { CoordinationContext } from './lock-handle.ts';
 import { type LockContender, toContender } from './lock-status.ts';
 import { namedCall } from './named-errors.ts';
-import { type QueueCounts, QueueStore } from './queue-store.ts';
 import { sequentialKeyText, waitQueuePrefixText } from './wait-queue.ts';
 
 const LOCK_KINDS = ['lock', 'election', 'semaphore'] as const;

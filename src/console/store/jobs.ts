@@ -1,8 +1,8 @@
 /** Adds jobs at most once, and tells a schedule's next job from its other jobs. */
 import { PUSH_TARGET } from '../../client/arguments/job-options.ts';
 import { keyText } from '../../client/arguments/keys.ts';
-import { parseScheduleRecord } from '../../client/coordination/queue-schedule.ts';
 import type { CallOptions, Db, JobInfo, JobOptions, PushResult } from '../../client/exports.ts';
+import { parseScheduleRecord } from '../../client/queues/schedule.ts';
 import type { QueueDirectory } from '../../wire/keys/queue-keys.ts';
 import { waitQueuePrefix } from '../../wire/keys/wait-queue-keys.ts';
 

@@ -42,10 +42,10 @@ export const CLIENT: readonly Mutant[] = [
   {
     name: 'client-job-starts-after-loss',
     effect: 'A worker that was blocked for too long starts jobs that another worker may have taken over.',
-    file: 'src/client/coordination/queue-worker.ts',
+    file: 'src/client/queues/worker.ts',
     find: 'if (this.isStopping || claims.lease.lost.aborted) claim.end(',
     replace: 'if (this.isStopping) claim.end(',
-    detector: { test: 'test/unit/client/coordination/queue-worker.test.ts' },
+    detector: { test: 'test/unit/client/queues/worker.test.ts' },
   },
   {
     name: 'client-outage-is-overload',

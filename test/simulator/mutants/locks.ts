@@ -56,7 +56,7 @@ export const LOCKS: readonly Mutant[] = [
   {
     name: 'locks-stopped-worker-revokes-claims',
     effect: 'A worker that is stopped during its grant fails the attempts of jobs that it never started.',
-    file: 'src/client/coordination/queue-worker.ts',
+    file: 'src/client/queues/worker.ts',
     find: 'recover: (find) => this.#repeat(signal, () => find(untraced({ signal }))),',
     replace: 'recover: (_, error) => Promise.reject(error),',
     detector: FIRST_WRITE_TEST,

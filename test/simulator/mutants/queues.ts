@@ -58,7 +58,7 @@ export const QUEUES: readonly Mutant[] = [
   {
     name: 'queue-remove-keeps-dedup-id',
     effect: 'A push after a removal adds no job.',
-    file: 'src/client/coordination/queue-changes.ts',
+    file: 'src/client/queues/changes.ts',
     find: 'do: releaseIfNewerThan(0),',
     replace: 'do: releaseIfNewerThan(dedupId.modRevision),',
     detector: violates('remove and purge release a dedupId'),
@@ -75,7 +75,7 @@ export const QUEUES: readonly Mutant[] = [
     name: 'queue-loss-waits-for-timer',
     effect:
       'After a pause of its process, a handler is told that it holds a job that another worker has taken over.',
-    file: 'src/client/coordination/queue-claim.ts',
+    file: 'src/client/queues/claim.ts',
     find: 'if (this.#lease.lost.aborted) this.lose(this.#lease.lost.reason);',
     replace: '',
     detector: violates('a job has one holder at a time'),
@@ -115,7 +115,7 @@ export const QUEUES: readonly Mutant[] = [
   {
     name: 'queue-remove-while-running',
     effect: '`remove` reports success for a job that a worker is running.',
-    file: 'src/client/coordination/queue.ts',
+    file: 'src/client/queues/queue.ts',
     find: "REMOVABLE_STATUSES, 'unlessDead'",
     replace: "JOB_STATUSES, 'unlessDead'",
     detector: violates('a removed job does not run'),
@@ -181,7 +181,7 @@ export const QUEUES: readonly Mutant[] = [
   {
     name: 'queue-schedule-trusts-the-clock',
     effect: 'A worker whose clock is behind adds a job for an occurrence that has already run.',
-    file: 'src/client/coordination/queue-schedules.ts',
+    file: 'src/client/queues/schedules.ts',
     find: 'Math.max(lastRunMs, wallMs)',
     replace: 'wallMs',
     detector: violates('no occurrence of a schedule gets two jobs'),
@@ -189,7 +189,7 @@ export const QUEUES: readonly Mutant[] = [
   {
     name: 'queue-schedule-not-repaired',
     effect: 'A schedule that has lost its next job never runs again.',
-    file: 'src/client/coordination/queue-worker.ts',
+    file: 'src/client/queues/worker.ts',
     find: 'void this.#repairSchedules();',
     replace: '',
     detector: violates('a schedule continues while a worker runs'),

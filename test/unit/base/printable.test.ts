@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 
 import { escapeControlCharacters, escapeJson, shellQuote } from '../../../src/base/printable.ts';
-import { toJobWarning } from '../../../src/client/coordination/queue-reason.ts';
+import { toJobWarning } from '../../../src/client/queues/reason.ts';
 import { rateLimitedWarnings } from '../../../src/client/requests/warnings.ts';
 import { errorWithHint, QuorateError } from '../../../src/wire/errors.ts';
 

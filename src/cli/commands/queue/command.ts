@@ -1,7 +1,7 @@
 /** Defines `queue …`. */
 import { Argument, type Command } from 'commander';
 
-import type { PurgeOptions } from '../../../client/coordination/queue.ts';
+import type { PurgeOptions } from '../../../client/queues/queue.ts';
 import { JOB_STATUSES, type JobStatus, MAX_DELAY_MS } from '../../../wire/keys/queue-keys.ts';
 import type { RunWithClient } from '../../arguments/context.ts';
 import { choiceParser, integerParser, quantityParser, utf8Parser } from '../../arguments/flags.ts';

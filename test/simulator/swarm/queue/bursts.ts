@@ -2,8 +2,9 @@
  * Checks a worker whose client sends a burst of writes that outlasts its timeout, and that stops gracefully
  * meanwhile. No fault is injected, so no call may fail and no job may run twice.
  */
-import type { Job } from '../../../../src/client/coordination/queue-job.ts';
+
 import type { Db } from '../../../../src/client/db.ts';
+import type { Job } from '../../../../src/client/queues/job.ts';
 import type { RandomStream } from '../../kernel/random.ts';
 import type { QueueInvariants } from './queue-invariants.ts';
 

@@ -3,10 +3,11 @@
  * wake-up. So this queue gets a few jobs at a time, no job ends before all have started, and no lease
  * expires.
  */
-import type { Queue } from '../../../../src/client/coordination/queue.ts';
-import type { Job } from '../../../../src/client/coordination/queue-job.ts';
+
 import type { Db } from '../../../../src/client/db.ts';
 import { isTransient } from '../../../../src/client/engine/rules/retry-policy.ts';
+import type { Job } from '../../../../src/client/queues/job.ts';
+import type { Queue } from '../../../../src/client/queues/queue.ts';
 import type { RandomStream } from '../../kernel/random.ts';
 import { resultOf } from './producer.ts';
 import { PAUSE_HOLDS, type QueueInvariants } from './queue-invariants.ts';

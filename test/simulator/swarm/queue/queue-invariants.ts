@@ -3,7 +3,7 @@
  * true time.
  */
 
-import type { Job } from '../../../../src/client/coordination/queue-job.ts';
+import type { Job } from '../../../../src/client/queues/job.ts';
 import { ABANDONED_ERROR } from '../../../../src/ops/queue-records.ts';
 import { InvariantViolation } from '../../invariants/model/invariant.ts';
 import { maxSkewGainMs } from '../../model/time-of-day.ts';

@@ -5,8 +5,8 @@
  * writes. Half of the runs begin with an upgrade from version 0.3.
  */
 
-import type { Job } from '../../../../src/client/coordination/queue-job.ts';
 import { createDb, type Db } from '../../../../src/client/db.ts';
+import type { Job } from '../../../../src/client/queues/job.ts';
 import type { EngineDriver } from '../../../../src/client/requests/driver.ts';
 import { STATE_LIMITS } from '../../../../src/kv/cost/limits.ts';
 import type { QuorateError } from '../../../../src/wire/errors.ts';

@@ -3,8 +3,9 @@
  * at startup, with one of two values. Some runs fail, and an operator purges the queue or removes the
  * schedule.
  */
-import type { Job } from '../../../../src/client/coordination/queue-job.ts';
+
 import type { Db } from '../../../../src/client/db.ts';
+import type { Job } from '../../../../src/client/queues/job.ts';
 import type { RandomStream } from '../../kernel/random.ts';
 import { resultOf } from './producer.ts';
 import { type QueueInvariants, SCHEDULE_CONTINUES } from './queue-invariants.ts';

@@ -21,12 +21,12 @@ import { VIEW_PROPERTY } from '../arguments/keyspace-view.ts';
 import { whyScheduleMisleads } from '../arguments/misleading-cron.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import type { Value } from '../arguments/values.ts';
+import type { CoordinationContext } from '../coordination/lock-handle.ts';
 import { type AnyTxn, toTxn } from '../keyspace/txn-encode.ts';
 import type { TxnStep } from '../keyspace/txn-types.ts';
 import { type PushResult, unwrapWriteResponse } from '../requests/responses.ts';
 import { untraced } from '../requests/untraced.ts';
-import type { CoordinationContext } from './lock-handle.ts';
-import { readLastRuns } from './queue-last-runs.ts';
+import { readLastRuns } from './last-runs.ts';
 import {
   DRIFT_TOLERANCE_MS,
   type PendingJob,
@@ -36,9 +36,9 @@ import {
   type ScheduleRecord,
   type StoredSchedule,
   toScheduleInfo,
-} from './queue-schedule.ts';
-import { countSkips, NO_SKIPS, reportSkips, type ScheduledRun } from './queue-skips.ts';
-import type { QueueStore } from './queue-store.ts';
+} from './schedule.ts';
+import { countSkips, NO_SKIPS, reportSkips, type ScheduledRun } from './skips.ts';
+import type { QueueStore } from './store.ts';
 
 /** Returns the limits of the next request. */
 type Limits = () => CallOptions;

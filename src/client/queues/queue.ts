@@ -25,20 +25,20 @@ import {
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import type { DecodedValue, Value } from '../arguments/values.ts';
+import type { CoordinationContext, LockOptions } from '../coordination/lock-handle.ts';
+import { addErrorContext, namedCall } from '../coordination/named-errors.ts';
+import { WaitDeadline } from '../coordination/wait-deadline.ts';
 import { alreadyAbortedError } from '../engine/state/request-errors.ts';
 import { CLEANUP_LIMITS, type RequestSender } from '../requests/request-sender.ts';
 import { type PushResult, toPushResult, unwrapWriteResponse } from '../requests/responses.ts';
 import { untraced } from '../requests/untraced.ts';
-import type { CoordinationContext, LockOptions } from './lock-handle.ts';
-import { addErrorContext, namedCall } from './named-errors.ts';
-import { type BatchChange, changeJobs, deleteJob, type JobBatchOptions, retryJob } from './queue-changes.ts';
-import type { JobClaim } from './queue-claim.ts';
-import type { Job, JobInfo } from './queue-job.ts';
-import { checkScheduleName, type ScheduleInfo, type ScheduleOptions } from './queue-schedule.ts';
-import { QueueSchedules } from './queue-schedules.ts';
-import { type QueueCounts, QueueStore } from './queue-store.ts';
-import { type JobHandler, QueueWorker, type QueueWorkerDeps, type WorkOptions } from './queue-worker.ts';
-import { WaitDeadline } from './wait-deadline.ts';
+import { type BatchChange, changeJobs, deleteJob, type JobBatchOptions, retryJob } from './changes.ts';
+import type { JobClaim } from './claim.ts';
+import type { Job, JobInfo } from './job.ts';
+import { checkScheduleName, type ScheduleInfo, type ScheduleOptions } from './schedule.ts';
+import { QueueSchedules } from './schedules.ts';
+import { type QueueCounts, QueueStore } from './store.ts';
+import { type JobHandler, QueueWorker, type QueueWorkerDeps, type WorkOptions } from './worker.ts';
 
 /** Options of `queue.list`. */
 export interface ListJobsOptions extends CallOptions {

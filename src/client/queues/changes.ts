@@ -8,7 +8,7 @@ import type { CallOptions } from '../arguments/options.ts';
 import type { TxnStep } from '../keyspace/txn-types.ts';
 import { toPartialChangeError, unwrapWriteResponse } from '../requests/responses.ts';
 import { untraced } from '../requests/untraced.ts';
-import { directoriesOf, type QueueStore } from './queue-store.ts';
+import { directoriesOf, type QueueStore } from './store.ts';
 
 /** Options of the calls that change the jobs of a queue in batches. `timeoutMs` applies to each batch. */
 export interface JobBatchOptions extends CallOptions {

@@ -6,7 +6,7 @@ import type { Entry } from '../arguments/entry.ts';
 import { jobIdFromKey, storedJobIdFromKey } from '../arguments/job-ids.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
 import type { Lease } from '../leases/lease.ts';
-import { toJobFailure } from './queue-reason.ts';
+import { toJobFailure } from './reason.ts';
 
 export type AttemptOutcome =
   | { readonly outcome: 'done' }

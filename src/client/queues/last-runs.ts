@@ -2,7 +2,7 @@
 import { parseJobState, parseLastJob, STATE_DIRECTORIES } from '../../wire/keys/queue-keys.ts';
 import { jobIdFromKey } from '../arguments/job-ids.ts';
 import type { CallOptions } from '../arguments/options.ts';
-import type { QueueStore } from './queue-store.ts';
+import type { QueueStore } from './store.ts';
 
 /** The run of a schedule that started last, including one from `runSchedule`. */
 export interface LastRun {

@@ -11,22 +11,22 @@ import {
   checkOptionNames,
 } from '../arguments/checked-options.ts';
 import type { RetryOptions } from '../arguments/job-options.ts';
+import { DEFAULT_LOCK_TTL_MS, type LockOptions } from '../coordination/lock-handle.ts';
+import { addErrorContext } from '../coordination/named-errors.ts';
+import { WaitDeadline } from '../coordination/wait-deadline.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
 import type { ResponseMessage } from '../engine/state/request.ts';
 import type { LeaseWithWrite } from '../leases/lease-renewer.ts';
 import { CLEANUP_LIMITS, type RequestSender } from '../requests/request-sender.ts';
 import { throwIfRejected } from '../requests/responses.ts';
 import { untraced } from '../requests/untraced.ts';
-import { DEFAULT_LOCK_TTL_MS, type LockOptions } from './lock-handle.ts';
-import { addErrorContext } from './named-errors.ts';
-import type { JobClaim } from './queue-claim.ts';
-import { CLAIM_RETRY_DELAY_MS, QueueClaims, type QueueClaimsDeps, sendTake } from './queue-claims.ts';
-import { Job } from './queue-job.ts';
-import { toJobWarning } from './queue-reason.ts';
-import type { QueueSchedules } from './queue-schedules.ts';
-import { toSkipWarning } from './queue-skips.ts';
-import type { QueueStore } from './queue-store.ts';
-import { WaitDeadline } from './wait-deadline.ts';
+import type { JobClaim } from './claim.ts';
+import { CLAIM_RETRY_DELAY_MS, QueueClaims, type QueueClaimsDeps, sendTake } from './claims.ts';
+import { Job } from './job.ts';
+import { toJobWarning } from './reason.ts';
+import type { QueueSchedules } from './schedules.ts';
+import { toSkipWarning } from './skips.ts';
+import type { QueueStore } from './store.ts';
 
 /**
  * A function that processes a job, and may be asynchronous. Returning completes the job, and throwing fails

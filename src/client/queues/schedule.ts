@@ -7,8 +7,8 @@ import type { Entry } from '../arguments/entry.ts';
 import { jobIdFromKey } from '../arguments/job-ids.ts';
 import type { ScheduledJobOptions } from '../arguments/job-options.ts';
 import type { CallOptions } from '../arguments/options.ts';
-import type { LastRun } from './queue-last-runs.ts';
-import { NO_SKIPS, parseSkips, type Skips } from './queue-skips.ts';
+import type { LastRun } from './last-runs.ts';
+import { NO_SKIPS, parseSkips, type Skips } from './skips.ts';
 
 /** Options of `queue.schedule`. The type and the retry policy apply to each of its jobs. */
 export interface ScheduleOptions extends ScheduledJobOptions, CallOptions {}

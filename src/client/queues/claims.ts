@@ -16,15 +16,15 @@ import type { KvRecord } from '../../wire/messages/client-protocol.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import { storedJobIdFromKey } from '../arguments/job-ids.ts';
 import { keyOrRangeToWire } from '../arguments/ranges.ts';
+import { addErrorContext } from '../coordination/named-errors.ts';
 import { RENEWALS_PER_TTL, WATCH_PROGRESS_INTERVAL_MS } from '../engine/rules/timeouts-and-limits.ts';
 import type { ResponseMessage } from '../engine/state/request.ts';
 import type { Lease } from '../leases/lease.ts';
 import type { EngineDriver, WatchStream } from '../requests/driver.ts';
 import { unwrapWriteResponse } from '../requests/responses.ts';
 import { untraced } from '../requests/untraced.ts';
-import { addErrorContext } from './named-errors.ts';
-import { JobClaim } from './queue-claim.ts';
-import type { QueueStore } from './queue-store.ts';
+import { JobClaim } from './claim.ts';
+import type { QueueStore } from './store.ts';
 
 /** How long a worker waits before it asks again, after an error or a blocked take. */
 export const CLAIM_RETRY_DELAY_MS = 1_000;

@@ -12,9 +12,9 @@ import { keyBytes } from '../arguments/keys.ts';
 import { VIEW_PROPERTY } from '../arguments/keyspace-view.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import { defineCustomInspect } from '../arguments/print.ts';
+import type { CoordinationContext } from '../coordination/lock-handle.ts';
 import type { RequestSender } from '../requests/request-sender.ts';
-import type { CoordinationContext } from './lock-handle.ts';
-import type { AttemptOutcome, JobClaim } from './queue-claim.ts';
+import type { AttemptOutcome, JobClaim } from './claim.ts';
 
 const DISPOSED = 'the job was disposed without calling done(); to record a reason, call job.fail(error)';
 

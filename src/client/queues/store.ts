@@ -15,11 +15,11 @@ import type { Codec } from '../arguments/codec.ts';
 import type { Entry } from '../arguments/entry.ts';
 import { keyText } from '../arguments/keys.ts';
 import { type KeyspaceView, ROOT_KEYSPACE_VIEW } from '../arguments/keyspace-view.ts';
+import type { CoordinationContext } from '../coordination/lock-handle.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
 import { MAX_BATCH_ITEMS, readInBatches } from '../requests/batched-reads.ts';
 import { checkNotAborted, unwrapReadResponse } from '../requests/responses.ts';
-import type { CoordinationContext } from './lock-handle.ts';
-import { type FoundJob, JobInfo } from './queue-job.ts';
+import { type FoundJob, JobInfo } from './job.ts';
 
 /** The number of jobs with each status: `waiting`, `delayed`, `running` and `dead`. */
 export type QueueCounts = Readonly<Record<JobStatus, number>>;
