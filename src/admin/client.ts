@@ -1,11 +1,11 @@
 /** Calls the routes of the table: chooses the node, repeats the request, and makes the error. */
 import * as v from 'valibot';
 
+import { messageOf } from '../base/thrown.ts';
 import { globalTimers, sleep, sleepUnlessAborted } from '../base/wait.ts';
 import { DEFAULT_TIMEOUT_MS } from '../wire/defaults.ts';
 import { QuorateError } from '../wire/errors.ts';
 import { ADMIN_REQUEST_HEADER } from '../wire/http/headers.ts';
-import { messageOf } from '../wire/thrown.ts';
 import {
   malformedResponseError,
   requestFailureKind,

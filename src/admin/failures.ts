@@ -1,6 +1,8 @@
 /** Makes the error of a request from a node's response, or from the lack of one. */
 import * as v from 'valibot';
 
+import { messageOf } from '../base/thrown.ts';
+import { errorFromProxyResponse } from '../network/proxy-failures.ts';
 import {
   type ErrorCode,
   type ErrorDetails,
@@ -8,8 +10,6 @@ import {
   type Outcome,
   QuorateError,
 } from '../wire/errors.ts';
-import { errorFromProxyResponse } from '../wire/proxy-failures.ts';
-import { messageOf } from '../wire/thrown.ts';
 import { fields } from './json.ts';
 
 export const errorSchema = fields({

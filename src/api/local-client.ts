@@ -2,6 +2,8 @@
  * Offers a connection to the node as promises and callbacks. The HTTP and etcd adapters and the node's own
  * tasks use it. It gives each request an id, and routes each response to the code that waits for it.
  */
+
+import { messageOf } from '../base/thrown.ts';
 import type {
   AnyQueryResult,
   Operation,
@@ -17,7 +19,6 @@ import type {
 } from '../wire/messages/client-protocol.ts';
 import { errorFromFailedMessage, errorFromFailure } from '../wire/messages/failure-to-error.ts';
 import { encodeOperation } from '../wire/operations/operation-codec.ts';
-import { messageOf } from '../wire/thrown.ts';
 import type {
   ApiConnection,
   ApiResponse,

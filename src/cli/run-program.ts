@@ -2,11 +2,11 @@
 import { type Command, CommanderError } from 'commander';
 
 import { shellQuote } from '../base/printable.ts';
+import { RESTORE_ONCE_HINT } from '../network/restore-hints.ts';
 import { PACKAGE_VERSION } from '../server/host/package-files.ts';
 import { QuorateError } from '../wire/errors.ts';
 import { FINISH_UPGRADE } from '../wire/messages/failure-to-error.ts';
 import { stripUrlCredentials } from '../wire/names/endpoints.ts';
-import { RESTORE_ONCE_HINT } from '../wire/restore-hints.ts';
 import { withClient } from './arguments/client-flags.ts';
 import { defaultCommandOf, moveOptionsAfterCommand, splitLine } from './arguments/command-words.ts';
 import { createRootCommand, rewriteHelpCommand, toUsageError } from './arguments/commander-setup.ts';

@@ -1,5 +1,5 @@
+import { checkArgumentCount, checkNoOptions } from '../input/extra-arguments.ts';
 import type { QuorateError } from '../wire/errors.ts';
-import { checkArgumentCount, checkNoOptions } from '../wire/extra-arguments.ts';
 import type { ClientLimits } from '../wire/messages/client-protocol.ts';
 import { reportCallers } from './arguments/caller-stack.ts';
 import { checkArguments, checkFunction, checkInteger } from './arguments/checked-options.ts';

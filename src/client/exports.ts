@@ -56,15 +56,6 @@ export type { DeepReadonly, JsonDecoded } from './arguments/value-types.ts';
 export type { DecodedValue, Value } from './arguments/values.ts';
 export type { CampaignOptions, Election, Leadership } from './coordination/election.ts';
 export type { FencedPrefixInfo, Fences, VerifyResult } from './coordination/fences.ts';
-export type {
-  ListOptions,
-  ListPage,
-  LockHolder,
-  LockKind,
-  LockKindOption,
-  LockSummary,
-  QueueSummary,
-} from './coordination/listings.ts';
 export type { LockHandle, LockOptions } from './coordination/lock-handle.ts';
 export type { LockContender, LockStatus } from './coordination/lock-status.ts';
 export type { RegistrationOptions } from './coordination/registration.ts';
@@ -103,6 +94,15 @@ export type {
 export type { Lease } from './leases/lease.ts';
 export type { GrantedLease, LeaseDetails, LeaseLimit, LeaseState, Leases } from './leases/leases.ts';
 export type { SessionState, Sessions } from './leases/sessions.ts';
+export type {
+  ListOptions,
+  ListPage,
+  LockHolder,
+  LockKind,
+  LockKindOption,
+  LockSummary,
+  QueueSummary,
+} from './listings.ts';
 export type { Namespace } from './namespace.ts';
 export type { JobBatchOptions } from './queues/changes.ts';
 export type { Job, JobHolder, JobInfo, JobSchedule, JobScheduleRun } from './queues/job.ts';

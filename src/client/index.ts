@@ -1,8 +1,8 @@
 /** The SDK's entry point for Node.js. */
 /// <reference lib="esnext.disposable" preserve="true" />
 
-import { checkNodejsVersion } from '../wire/check-nodejs-version.ts';
-import { checkArgumentCount } from '../wire/extra-arguments.ts';
+import { checkNodejsVersion } from '../input/check-nodejs-version.ts';
+import { checkArgumentCount } from '../input/extra-arguments.ts';
 import { withCallerStack } from './arguments/caller-stack.ts';
 import { checkOptionNames, checkTls } from './arguments/checked-options.ts';
 import type { ConnectOptions } from './arguments/options.ts';

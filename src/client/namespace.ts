@@ -1,4 +1,4 @@
-import { checkArgumentCount } from '../wire/extra-arguments.ts';
+import { checkArgumentCount } from '../input/extra-arguments.ts';
 import { reportCallers } from './arguments/caller-stack.ts';
 import { checkArguments, checkOptionNames, optionsOfRead } from './arguments/checked-options.ts';
 import { type Codec, checkCodec } from './arguments/codec.ts';
@@ -11,6 +11,14 @@ import { START_DEADLINE } from './arguments/start-deadline.ts';
 import type { DecodedValue, Value } from './arguments/values.ts';
 import { Election } from './coordination/election.ts';
 import { Fences, type VerifyResult } from './coordination/fences.ts';
+import { lock, tryLock, withLock } from './coordination/lock.ts';
+import type { CoordinationContext, LockHandle, LockOptions } from './coordination/lock-handle.ts';
+import { type LockStatus, lockStatus } from './coordination/lock-status.ts';
+import { keepRegistered, type RegistrationOptions } from './coordination/registration.ts';
+import { Semaphore } from './coordination/semaphore.ts';
+import { Keyspace } from './keyspace/keyspace.ts';
+import type { Lease } from './leases/lease.ts';
+import { Leases } from './leases/leases.ts';
 import {
   forceRelease,
   type ListOptions,
@@ -20,15 +28,7 @@ import {
   listLocks,
   listQueues,
   type QueueSummary,
-} from './coordination/listings.ts';
-import { lock, tryLock, withLock } from './coordination/lock.ts';
-import type { CoordinationContext, LockHandle, LockOptions } from './coordination/lock-handle.ts';
-import { type LockStatus, lockStatus } from './coordination/lock-status.ts';
-import { keepRegistered, type RegistrationOptions } from './coordination/registration.ts';
-import { Semaphore } from './coordination/semaphore.ts';
-import { Keyspace } from './keyspace/keyspace.ts';
-import type { Lease } from './leases/lease.ts';
-import { Leases } from './leases/leases.ts';
+} from './listings.ts';
 import { Queue } from './queues/queue.ts';
 
 const NO_OPTIONS = {};

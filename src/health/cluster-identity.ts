@@ -1,7 +1,7 @@
 /** Finds nodes that do not form exactly one cluster: they belong to several, or to none yet. */
 
 import { isConnectedTo, type NodeStatus } from '../admin/status.ts';
-import { REPEATED_RESTORE_HINT } from '../wire/restore-hints.ts';
+import { REPEATED_RESTORE_HINT } from '../network/restore-hints.ts';
 import type { Finding } from './finding-causes.ts';
 import { type ClusterReport, type NodeReport, statusesOf } from './report.ts';
 

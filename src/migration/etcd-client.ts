@@ -1,11 +1,11 @@
 /** A client of etcd's gRPC API. It uses one endpoint at a time, and goes on to the next when that fails. */
 import { systemClock } from '../base/system-clock.ts';
+import { messageOf } from '../base/thrown.ts';
 import { sleep } from '../base/wait.ts';
 import { ETCD_ERRORS, EtcdError, GRPC } from '../etcd/contract/etcd-errors.ts';
 import type { PartialMessage } from '../etcd/protobuf/message.ts';
 import { AuthenticateRequest, AuthenticateResponse } from '../etcd/schema/auth.ts';
 import { QuorateError } from '../wire/errors.ts';
-import { messageOf } from '../wire/thrown.ts';
 import { type EtcdMethod, GrpcConnection, type TlsFiles } from './grpc-connection.ts';
 
 export interface EtcdAddress {

@@ -8,10 +8,11 @@
  *   the identity file again, because another process may have changed it before the lock was taken.
  * - Renew, after data loss: move all files to `lost/` (data-loss.ts), then create the directory again.
  */
+
+import { errorCodeOf } from '../base/thrown.ts';
 import type { MemberRecord, Membership, MembershipAt } from '../raft/contract/membership.ts';
 import { QuorateError } from '../wire/errors.ts';
 import type { Genesis, LogTail, NamedAddress } from '../wire/messages/peer-protocol.ts';
-import { errorCodeOf } from '../wire/thrown.ts';
 import { FEATURE_LEVELS, type VersionRange } from '../wire/versions.ts';
 import {
   assertFeatureLevel,

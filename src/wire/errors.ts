@@ -1,5 +1,5 @@
 import { printableLines, printableMessage } from '../base/printable.ts';
-import { isErrorLike, messageOf } from './thrown.ts';
+import { isErrorLike, messageOf } from '../base/thrown.ts';
 
 /** Whether a failed write took effect. `unknown` means that it may have taken effect, or still may. */
 export type Outcome = 'applied' | 'not-applied' | 'unknown';

@@ -22,7 +22,7 @@ const HOST = `${ASYNC} base/system-clock.ts base/open-file.ts`;
 /** The files that a layer may import only if its row names them. */
 export const RESTRICTED = HOST;
 
-const SIMULATED = `admin api client etcd health kv migration ops raft restore server storage transport wire ${HOST}`;
+const SIMULATED = `admin api client etcd health input kv migration network ops raft restore server storage transport wire ${HOST}`;
 
 /**
  * A file may import from its own top-level directory, from the unrestricted part of `base`, and what its row
@@ -38,31 +38,33 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   'src/raft':                       {},
   'src/ops':                        {},
   'src/kv':                         { uses: 'ops' },
-  'src/wire':                       { uses: 'ops', types: 'kv raft', packages: '@exodus/bytes/* ipaddr.js msgpackr/*' },
+  'src/wire':                       { uses: 'ops', types: 'kv raft', packages: 'ipaddr.js msgpackr/*' },
+  'src/input':                      { uses: 'wire', packages: '@exodus/bytes/*' },
+  'src/network':                    { uses: 'wire' },
 
   // The node.
   'src/storage':                    { uses: `wire ${HOST}`, types: 'kv raft', packages: 'node:* hysnappy level valibot' },
-  'src/transport':                  { uses: `wire ${HOST}`, types: 'kv raft', packages: 'node:* ws' },
+  'src/transport':                  { uses: `network wire ${HOST}`, types: 'kv raft', packages: 'node:* ws' },
   'src/api':                        { uses: `wire ${ASYNC}`, types: 'kv' },
   'src/etcd':                       { uses: `api wire ${HOST}`, types: 'kv transport', packages: 'node:* protobufjs/*' },
-  'src/server':                     { uses: `admin api etcd kv ops raft storage transport wire ${HOST}`,
+  'src/server':                     { uses: `admin api etcd input kv network ops raft storage transport wire ${HOST}`,
                                       packages: 'node:* bcryptjs leven pino valibot ws' },
 
   // Code that also runs in browsers, and the few files of the SDK that only Node.js loads.
-  'src/admin':                      { uses: `wire ${ASYNC}`, packages: 'valibot' },
-  'src/health':                     { uses: `admin wire ${ASYNC}`, packages: 'valibot' },
-  'src/console':                    { uses: `admin client health wire ${ASYNC}`, packages: 'diff preact preact/* uplot valibot' },
-  'src/client':                     { uses: `wire ${ASYNC}` },
-  'src/client/arguments/cron.ts':   { uses: `wire ${ASYNC}`, packages: 'croner' },
-  'src/client/msgpack':             { uses: `wire ${ASYNC}`, packages: 'msgpackr/*' },
-  'src/client/stores':              { uses: `wire ${ASYNC}`, packages: 'node:crypto express-session' },
-  'src/client/nodejs':              { uses: `wire ${ASYNC}`, packages: 'node:* ws' },
+  'src/admin':                      { uses: `network wire ${ASYNC}`, packages: 'valibot' },
+  'src/health':                     { uses: `admin network wire ${ASYNC}`, packages: 'valibot' },
+  'src/console':                    { uses: `admin client health network wire ${ASYNC}`, packages: 'diff preact preact/* uplot valibot' },
+  'src/client':                     { uses: `input network wire ${ASYNC}` },
+  'src/client/arguments/cron.ts':   { uses: `input wire ${ASYNC}`, packages: 'croner' },
+  'src/client/msgpack':             { uses: `input wire ${ASYNC}`, packages: 'msgpackr/*' },
+  'src/client/stores':              { uses: `input wire ${ASYNC}`, packages: 'node:crypto express-session' },
+  'src/client/nodejs':              { uses: `input network wire ${ASYNC}`, packages: 'node:* ws' },
 
   // Tools.
-  'src/restore':                    { uses: `admin kv ops server storage wire ${HOST}`, types: 'raft transport', packages: 'node:* valibot' },
+  'src/restore':                    { uses: `admin input kv ops server storage wire ${HOST}`, types: 'raft transport', packages: 'node:* valibot' },
   'src/migration':                  { uses: `admin etcd kv ops wire ${HOST}`, packages: 'node:* @grpc/grpc-js' },
-  'src/testing':                    { uses: `admin client server transport wire ${HOST}`, packages: 'node:* testcontainers' },
-  'src/cli':                        { uses: `admin client health kv migration restore server wire ${HOST}
+  'src/testing':                    { uses: `admin client input server transport wire ${HOST}`, packages: 'node:* testcontainers' },
+  'src/cli':                        { uses: `admin client health input kv migration network restore server wire ${HOST}
                                              testing/in-process/tcp-proxy.ts transport/node-internals`,
                                       packages: 'node:* @peculiar/asn1-schema @peculiar/asn1-x509 cli-progress commander csv-parse/* dotenv js-yaml pino shlex string-width valibot' },
   'test/simulator':                 { uses: SIMULATED, packages: 'node:*' },

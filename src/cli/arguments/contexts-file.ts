@@ -3,11 +3,11 @@ import { readFileSync, statSync } from 'node:fs';
 import * as v from 'valibot';
 
 import { shellQuote } from '../../base/printable.ts';
+import { messageOf } from '../../base/thrown.ts';
 import { contextsPath } from '../../client/nodejs/contexts.ts';
-import { describeField, parseStrictJson } from '../../wire/bytes/strict-json.ts';
-import { decodeTextFile } from '../../wire/bytes/text-file.ts';
+import { describeField, parseStrictJson } from '../../input/strict-json.ts';
+import { decodeTextFile } from '../../input/text-file.ts';
 import { errorWithHint, invalidArgumentError, type QuorateError } from '../../wire/errors.ts';
-import { messageOf } from '../../wire/thrown.ts';
 import type { ConnectionSettings } from '../cluster/connection.ts';
 import type { Io } from '../terminal/io.ts';
 

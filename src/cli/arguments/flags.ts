@@ -6,7 +6,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 
 import { describeRange, parseQuantity, type Quantity } from '../../base/units.ts';
-import { trimFileValue } from '../../wire/bytes/trim-file-value.ts';
+import { trimFileValue } from '../../input/trim-file-value.ts';
 import { invalidArgumentError, wrapError } from '../../wire/errors.ts';
 
 const variables = new WeakMap<Option, string>();

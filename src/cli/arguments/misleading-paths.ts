@@ -3,8 +3,8 @@ import { existsSync } from 'node:fs';
 import path from 'node:path';
 import type { Command } from 'commander';
 
-import { findMisleadingPath } from '../../wire/bytes/misleading-text.ts';
-import { isPemText } from '../../wire/bytes/text-file.ts';
+import { findMisleadingPath } from '../../base/misleading-text.ts';
+import { isPemText } from '../../input/text-file.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
 import { argumentAt } from './command-words.ts';
 

@@ -14,7 +14,7 @@
 import type { Command } from 'commander';
 
 import { addressesOf, haveSameAddresses } from '../../client/nodejs/contexts.ts';
-import { trimFileValue } from '../../wire/bytes/trim-file-value.ts';
+import { trimFileValue } from '../../input/trim-file-value.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
 import {
   credentialsFromUrl,

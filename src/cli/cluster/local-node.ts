@@ -3,8 +3,8 @@ import { readdir, readFile, stat } from 'node:fs/promises';
 import * as v from 'valibot';
 
 import { shellQuote } from '../../base/printable.ts';
-import { decodeTextFile } from '../../wire/bytes/text-file.ts';
-import { errorCodeOf } from '../../wire/thrown.ts';
+import { errorCodeOf } from '../../base/thrown.ts';
+import { decodeTextFile } from '../../input/text-file.ts';
 import type { Io } from '../terminal/io.ts';
 
 /** Data commands must not load the full settings parser. */

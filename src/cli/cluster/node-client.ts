@@ -6,10 +6,10 @@ import { AdminClient, type SendRequest } from '../../admin/client.ts';
 import { unreachableError, withOutcome } from '../../admin/failures.ts';
 import { lookup } from '../../client/nodejs/dns-lookup.ts';
 import { readCertificates } from '../../client/nodejs/tls-certificates.ts';
+import { errorFromTlsFailure } from '../../network/tls-failures.ts';
 import { type Outcome, QuorateError } from '../../wire/errors.ts';
 import { TLS_PROBE_TARGET } from '../../wire/http/handshake.ts';
 import { WANTS_PROGRESS } from '../../wire/http/headers.ts';
-import { errorFromTlsFailure } from '../../wire/tls-failures.ts';
 import { markChangeSent } from '../terminal/interrupted-change.ts';
 import { type ConnectionSettings, isSecure, sendsPlaintextPassword } from './connection.ts';
 

@@ -1,8 +1,8 @@
 /** Recognizes a node that uses TLS while this client does not, or the reverse. */
 import { requestFailureKind } from '../../admin/failures.ts';
+import { isProxyError } from '../../network/proxy-failures.ts';
+import { TLS_REQUIRED, TLS_UNSUPPORTED } from '../../network/tls-failures.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { isProxyError } from '../../wire/proxy-failures.ts';
-import { TLS_REQUIRED, TLS_UNSUPPORTED } from '../../wire/tls-failures.ts';
 import { nodeClient } from './node-client.ts';
 
 /**

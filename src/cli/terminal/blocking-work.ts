@@ -1,7 +1,7 @@
 import { runInNewContext } from 'node:vm';
 
+import { errorCodeOf } from '../../base/thrown.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { errorCodeOf } from '../../wire/thrown.ts';
 
 /** Runs a function that blocks the event loop and changes nothing. Ctrl-C ends it at once, with ABORTED. */
 export function runUntilInterrupted<Result>(work: () => Result): Result {

@@ -7,10 +7,10 @@ import path from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 
+import { FILE_TYPE_DETECTION_BYTES, rejectForeignDataDirectory } from '../../input/file-kinds.ts';
+import { decodeTextFile } from '../../input/text-file.ts';
 import { deleteAtExit } from '../../restore/backups/delete-at-exit.ts';
-import { decodeTextFile } from '../../wire/bytes/text-file.ts';
 import { invalidArgumentError, QuorateError, wrapError } from '../../wire/errors.ts';
-import { FILE_TYPE_DETECTION_BYTES, rejectForeignDataDirectory } from '../../wire/snapshots/file-kinds.ts';
 import type { Io } from './io.ts';
 import { type Progress, progressOf } from './progress.ts';
 

@@ -3,9 +3,9 @@ import { styleText } from 'node:util';
 import type { Logger } from 'pino';
 
 import { printableLines } from '../../base/printable.ts';
+import { isProxyError } from '../../network/proxy-failures.ts';
+import { TLS_REQUIRED, TLS_UNSUPPORTED } from '../../network/tls-failures.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { isProxyError } from '../../wire/proxy-failures.ts';
-import { TLS_REQUIRED, TLS_UNSUPPORTED } from '../../wire/tls-failures.ts';
 import { toPrintableJson } from './bytes-to-text.ts';
 import type { OutputStream } from './io.ts';
 

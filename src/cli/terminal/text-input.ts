@@ -3,14 +3,14 @@
 import { createReadStream, existsSync } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
 
-import { decodeTextFile } from '../../wire/bytes/text-file.ts';
-import { trimFileValue } from '../../wire/bytes/trim-file-value.ts';
-import { invalidArgumentError } from '../../wire/errors.ts';
 import {
   type FileKindName,
   rejectForeignDataDirectory,
   rejectWrongFileKind,
-} from '../../wire/snapshots/file-kinds.ts';
+} from '../../input/file-kinds.ts';
+import { decodeTextFile } from '../../input/text-file.ts';
+import { trimFileValue } from '../../input/trim-file-value.ts';
+import { invalidArgumentError } from '../../wire/errors.ts';
 import { fileError } from './files.ts';
 import type { Io } from './io.ts';
 

@@ -3,12 +3,12 @@
  * the value `undefined`. Otherwise a typo could turn a conditional write into an unconditional write.
  */
 import { MAX_TIMER_MS } from '../../base/clock.ts';
-import { findInvisibleText } from '../../wire/bytes/misleading-text.ts';
+import { findInvisibleText } from '../../base/misleading-text.ts';
+import { checkArgumentCount } from '../../input/extra-arguments.ts';
+import { trimFileValue } from '../../input/trim-file-value.ts';
 import { encoder } from '../../wire/bytes/text-coders.ts';
-import { trimFileValue } from '../../wire/bytes/trim-file-value.ts';
 import { DEFAULT_TIMEOUT_MS, MAX_TTL_MS } from '../../wire/defaults.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
-import { checkArgumentCount } from '../../wire/extra-arguments.ts';
 import { PASSWORD_TOKEN_PREFIX } from '../../wire/http/handshake.ts';
 import type {
   Condition,

@@ -1,9 +1,9 @@
 /** Codecs, which convert an application's values to the bytes that are stored, and back. */
 
+import { messageOf } from '../../base/thrown.ts';
+import { checkArgumentCount } from '../../input/extra-arguments.ts';
 import { strictDecoder } from '../../wire/bytes/text-coders.ts';
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
-import { checkArgumentCount } from '../../wire/extra-arguments.ts';
-import { messageOf } from '../../wire/thrown.ts';
 import { checkEncodable, checkNotDiscarded, checkUnchanged } from './plain-data.ts';
 import { createValidator, type StandardSchema } from './schema.ts';
 import type { Encodable, IfRejected, JsonDecoded } from './value-types.ts';

@@ -1,8 +1,8 @@
 /** Checks the cron pattern of a schedule, and finds its occurrences. */
 import { Cron, CronDate, CronPattern } from 'croner';
 
+import { messageOf } from '../../base/thrown.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
-import { messageOf } from '../../wire/thrown.ts';
 import { checkNoUnknownFields, describeValue } from './checked-options.ts';
 
 /** The times at which a schedule adds a job. */

@@ -1,10 +1,10 @@
+import { messageOf } from '../../base/thrown.ts';
 import { isBytes } from '../../wire/bytes/is-bytes.ts';
 import { bytesToJson, toBase64Json } from '../../wire/bytes/json-bytes.ts';
 import { lenientDecoder } from '../../wire/bytes/text-coders.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { describeWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import type { KvRecord } from '../../wire/messages/client-protocol.ts';
-import { messageOf } from '../../wire/thrown.ts';
 import { checkReadHasNoOptions } from './checked-options.ts';
 import { type Codec, IDENTITY_CODEC, stripByteOrderMark } from './codec.ts';
 import { keyText } from './keys.ts';

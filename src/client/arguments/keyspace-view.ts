@@ -1,10 +1,10 @@
 /** Applies a namespace and a codec: adds and removes the key prefix, and encodes and decodes values. */
 
+import { messageOf } from '../../base/thrown.ts';
 import { isBytes } from '../../wire/bytes/is-bytes.ts';
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { checkWaitQueueName, type WaitQueueKind } from '../../wire/keys/wait-queue-keys.ts';
 import type { KeyRange, KvRecord } from '../../wire/messages/client-protocol.ts';
-import { messageOf } from '../../wire/thrown.ts';
 import { checkBoolean } from './checked-options.ts';
 import type { Codec } from './codec.ts';
 import { IDENTITY_CODEC } from './codec.ts';

@@ -1,6 +1,7 @@
 /** Classifies an application's values. The checks also work for values from other JavaScript realms. */
+
+import { isErrorLike } from '../../base/thrown.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
-import { isErrorLike } from '../../wire/thrown.ts';
 import { compareKeys } from './keys.ts';
 
 /** Returns the name of the built-in class, such as `Date`. */

@@ -1,6 +1,6 @@
 import { MAX_TIMER_MS } from '../../base/clock.ts';
+import { checkNoOptions } from '../../input/extra-arguments.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { checkNoOptions } from '../../wire/extra-arguments.ts';
 import { describeWaitQueue, parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import { fromApplication, reportCallers } from '../arguments/caller-stack.ts';
 import { checkArguments, checkFunction, checkOptionNames } from '../arguments/checked-options.ts';

@@ -1,6 +1,7 @@
 /** The handle for anything that a client can acquire: a lock, a leadership or a semaphore permit. */
+
+import { checkNoOptions } from '../../input/extra-arguments.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
-import { checkNoOptions } from '../../wire/extra-arguments.ts';
 import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import { reportCallers } from '../arguments/caller-stack.ts';
 import type { CallOptions } from '../arguments/options.ts';

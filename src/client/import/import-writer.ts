@@ -1,6 +1,7 @@
 /** Packs the puts and deletes of an import into transactions, and sends them in order. */
+
+import { errorCodeOf } from '../../base/thrown.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { errorCodeOf } from '../../wire/thrown.ts';
 import type { Entry } from '../arguments/entry.ts';
 import { type LockNames, toFenceField } from '../arguments/fence.ts';
 import type { CallOptions, FenceOptions, PutOptions, ScanOptions } from '../arguments/options.ts';

@@ -2,8 +2,9 @@
  * Implements `importKeys`. It reads its entries twice, so that it holds all keys in memory, but only the values
  * of one transaction: first to check them and compare them with the store, and then to write.
  */
+
+import { errorCodeOf } from '../../base/thrown.ts';
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
-import { errorCodeOf } from '../../wire/thrown.ts';
 import {
   checkBoolean,
   checkFunction,

@@ -1,6 +1,6 @@
+import { checkArgumentCount } from '../../input/extra-arguments.ts';
 import { MAX_KEYS_PER_READ } from '../../wire/defaults.ts';
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
-import { checkArgumentCount } from '../../wire/extra-arguments.ts';
 import type { Fence, Operation } from '../../wire/messages/client-protocol.ts';
 import { isReadOnly } from '../../wire/operations/txn-check.ts';
 import { reportCallers } from '../arguments/caller-stack.ts';

@@ -8,9 +8,9 @@
  *    for the conflicting calls of this client (transaction-turns.ts), or else for a backoff.
  */
 import { sumBy } from '../../base/sum.ts';
+import { checkArgumentCount } from '../../input/extra-arguments.ts';
 import { isBytes } from '../../wire/bytes/is-bytes.ts';
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
-import { checkArgumentCount } from '../../wire/extra-arguments.ts';
 import type { Compare, KeyRange, KvRecord, ScanQuery } from '../../wire/messages/client-protocol.ts';
 import { fromApplication, reportCallers } from '../arguments/caller-stack.ts';
 import type { TimeoutAndSignal } from '../arguments/checked-options.ts';

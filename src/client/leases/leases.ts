@@ -1,6 +1,6 @@
 /** Implements `db.leases`, which grants, reads, renews and revokes leases by ID. */
 
-import { checkArgumentCount } from '../../wire/extra-arguments.ts';
+import { checkArgumentCount } from '../../input/extra-arguments.ts';
 import type { LeaseInfo, Operation } from '../../wire/messages/client-protocol.ts';
 import { errorFromFailure } from '../../wire/messages/failure-to-error.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';

@@ -5,8 +5,8 @@
 import { Packr } from 'msgpackr/pack';
 import { Unpackr } from 'msgpackr/unpack-no-eval';
 
+import { checkArgumentCount } from '../../input/extra-arguments.ts';
 import { encoder } from '../../wire/bytes/text-coders.ts';
-import { checkArgumentCount } from '../../wire/extra-arguments.ts';
 import { type Codec, withSchema } from '../arguments/codec.ts';
 import { checkEncodable } from '../arguments/plain-data.ts';
 import type { StandardSchema } from '../arguments/schema.ts';

@@ -2,7 +2,7 @@
  * Converts values to the classes of this JavaScript realm. msgpackr recognizes classes with `instanceof`, so
  * without this it would silently store a Set from another realm as `{}`, and a Date as a string.
  */
-import { isErrorLike } from '../../wire/thrown.ts';
+import { isErrorLike } from '../../base/thrown.ts';
 import { applyToJson, tagOf } from '../arguments/plain-data.ts';
 
 interface BufferClass {

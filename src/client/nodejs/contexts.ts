@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 
-import { decodeTextFile } from '../../wire/bytes/text-file.ts';
+import { decodeTextFile } from '../../input/text-file.ts';
 import { formatEndpoint, parseEndpoints, stripUrlCredentials } from '../../wire/names/endpoints.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;

@@ -2,7 +2,7 @@
 import dns from 'node:dns';
 import { performance } from 'node:perf_hooks';
 
-import { DnsLookupQueue } from '../../wire/names/dns-lookup-queue.ts';
+import { DnsLookupQueue } from '../../network/dns-lookup-queue.ts';
 
 export const { lookup } = new DnsLookupQueue({
   // Read `dns.lookup` at each call, as `net.connect` does: applications replace it for caching and tracing.

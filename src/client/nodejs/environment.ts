@@ -1,6 +1,6 @@
 /** Reads the address and the credentials of a cluster from the variables that the command line also reads. */
 
-import { trimFileValue } from '../../wire/bytes/trim-file-value.ts';
+import { trimFileValue } from '../../input/trim-file-value.ts';
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import {
   credentialsFromUrl,

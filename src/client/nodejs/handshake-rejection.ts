@@ -1,8 +1,8 @@
 /** Explains an HTTP response with which a node or a proxy has rejected a WebSocket handshake. */
 import type { IncomingMessage } from 'node:http';
 
+import { errorFromProxyResponse } from '../../network/proxy-failures.ts';
 import { type ErrorCode, isErrorCode } from '../../wire/errors.ts';
-import { errorFromProxyResponse } from '../../wire/proxy-failures.ts';
 import type { SocketEvents } from '../requests/platform.ts';
 
 /** Maps the HTTP statuses with which a node rejects a connection to error codes. */

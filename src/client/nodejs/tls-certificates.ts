@@ -7,13 +7,13 @@ import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { createSecureContext, type SecureContext } from 'node:tls';
 
+import { findMisleadingPath } from '../../base/misleading-text.ts';
+import { errorCodeOf, messageOf } from '../../base/thrown.ts';
+import { decodePemFile, isPemText } from '../../input/text-file.ts';
 import { isBytes } from '../../wire/bytes/is-bytes.ts';
-import { findMisleadingPath } from '../../wire/bytes/misleading-text.ts';
 import { lenientDecoder } from '../../wire/bytes/text-coders.ts';
-import { decodePemFile, isPemText } from '../../wire/bytes/text-file.ts';
 import { TLS_FILES } from '../../wire/defaults.ts';
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
-import { errorCodeOf, messageOf } from '../../wire/thrown.ts';
 import type { TlsOptions } from '../arguments/options.ts';
 
 /** Matches a line of a key, whatever has become of its header. */

@@ -4,12 +4,12 @@ import type { Socket as TcpSocket } from 'node:net';
 import { setImmediate, setTimeout } from 'node:timers';
 import { type ClientOptions, WebSocket } from 'ws';
 
+import { messageOf } from '../../base/thrown.ts';
+import { errorFromTlsFailure } from '../../network/tls-failures.ts';
 import { isBytes } from '../../wire/bytes/is-bytes.ts';
 import { MAX_SERVER_FRAME_BYTES } from '../../wire/defaults.ts';
 import type { ErrorCode } from '../../wire/errors.ts';
 import { canonicalHost } from '../../wire/names/networks.ts';
-import { messageOf } from '../../wire/thrown.ts';
-import { errorFromTlsFailure } from '../../wire/tls-failures.ts';
 import type { ClientSocket, SocketEvents } from '../requests/platform.ts';
 import { lookup } from './dns-lookup.ts';
 import { readRejection } from './handshake-rejection.ts';

@@ -1,5 +1,5 @@
+import { checkArgumentCount } from '../../input/extra-arguments.ts';
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
-import { checkArgumentCount } from '../../wire/extra-arguments.ts';
 import { JOB_STATUSES, type JobStatus } from '../../wire/keys/queue-keys.ts';
 import { reportCallers } from '../arguments/caller-stack.ts';
 import {

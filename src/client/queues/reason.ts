@@ -1,7 +1,8 @@
 /** Turns what a handler has thrown into the texts that are stored with its job, or into a warning. */
+
+import { isErrorLike } from '../../base/thrown.ts';
 import { encoder } from '../../wire/bytes/text-coders.ts';
 import { type JobFailure, MAX_TEXT_LENGTHS } from '../../wire/keys/queue-keys.ts';
-import { isErrorLike } from '../../wire/thrown.ts';
 import { describeValue } from '../arguments/checked-options.ts';
 
 /** The inner errors of an AggregateError, and the causes, that a failure names. */

@@ -1,5 +1,5 @@
 /** Reads many items of unknown size with few requests. */
-import { errorCodeOf } from '../../wire/thrown.ts';
+import { errorCodeOf } from '../../base/thrown.ts';
 
 /** The most items in one request. Every node accepts a transaction of 128 steps. */
 export const MAX_BATCH_ITEMS = 128;

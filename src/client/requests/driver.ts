@@ -1,10 +1,10 @@
 /** Runs the request engine, which does no I/O itself, by connecting it to promises, sockets and one timer. */
 import { MAX_TIMER_MS } from '../../base/clock.ts';
+import { isProxyError } from '../../network/proxy-failures.ts';
 import { MAX_SERVER_FRAME_BYTES } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { decodeServerFrame, encodeClientMessages } from '../../wire/messages/client-codec.ts';
 import type { ClientLimits } from '../../wire/messages/client-protocol.ts';
-import { isProxyError } from '../../wire/proxy-failures.ts';
 import { RESTARTS_ON_PROGRESS, type TimeoutAndSignal } from '../arguments/checked-options.ts';
 import { Engine, type EngineOptions, type EngineResults, type EngineStatus } from '../engine/engine.ts';
 import type { RequestPayload } from '../engine/rules/request-payload.ts';

@@ -9,7 +9,7 @@
  * and waste that work.
  */
 import type { Cancel } from '../../base/clock.ts';
-import { messageOf } from '../../wire/thrown.ts';
+import { messageOf } from '../../base/thrown.ts';
 import type { ClientSocket, SocketEvents } from './platform.ts';
 
 interface AddressQueue {

@@ -3,9 +3,10 @@
  * `nodejs/platform.ts` supplies them for Node.js and `browser-platform.ts` for browsers. Tests can supply their
  * own.
  */
+
+import { isErrorLike, messageOf } from '../../base/thrown.ts';
 import type { ErrorCode } from '../../wire/errors.ts';
 import { CLIENT_SUBPROTOCOL, TLS_PROBE_TARGET, TOKEN_SUBPROTOCOL } from '../../wire/http/handshake.ts';
-import { isErrorLike, messageOf } from '../../wire/thrown.ts';
 import type { TlsOptions } from '../arguments/options.ts';
 import type { RequestPayload } from '../engine/rules/request-payload.ts';
 import type { ResponseMessage } from '../engine/state/request.ts';

@@ -1,7 +1,7 @@
 /** Makes a client's warnings printable, and limits their rate. */
 import { printableLines, printableMessage } from '../../base/printable.ts';
+import { errorCodeOf } from '../../base/thrown.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { errorCodeOf } from '../../wire/thrown.ts';
 import type { Platform } from './platform.ts';
 
 const WINDOW_MS = 60_000;

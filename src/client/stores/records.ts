@@ -8,7 +8,7 @@
  * still exists. The key of a session outlives it by a grace period, so that a request that began in time can
  * tell an expiry from a logout, which deletes the key.
  */
-import { errorCodeOf } from '../../wire/thrown.ts';
+import { errorCodeOf } from '../../base/thrown.ts';
 import type { Entry } from '../arguments/entry.ts';
 import { concatBytes } from '../arguments/keys.ts';
 import { valueBytes } from '../arguments/values.ts';

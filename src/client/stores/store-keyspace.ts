@@ -4,7 +4,7 @@
  * They run outside an enclosing `transact`, as they would with Redis. A library cannot use `tx`, and Keyv
  * would swallow the error that reports a bypassed transaction.
  */
-import { errorCodeOf } from '../../wire/thrown.ts';
+import { errorCodeOf } from '../../base/thrown.ts';
 import type { Entry } from '../arguments/entry.ts';
 import type { ReadOptions } from '../arguments/options.ts';
 import { START_DEADLINE } from '../arguments/start-deadline.ts';

@@ -1,5 +1,5 @@
+import { checkArgumentCount, checkNoOptions } from '../../input/extra-arguments.ts';
 import { invalidArgumentError, QuorateError, timeoutWithoutEffect } from '../../wire/errors.ts';
-import { checkArgumentCount, checkNoOptions } from '../../wire/extra-arguments.ts';
 import type { KeyRange } from '../../wire/messages/client-protocol.ts';
 import { reportCallers } from '../arguments/caller-stack.ts';
 import {

@@ -1,6 +1,6 @@
 import { MAX_TIMER_MS } from '../../base/clock.ts';
+import { checkNoOptions } from '../../input/extra-arguments.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { checkNoOptions } from '../../wire/extra-arguments.ts';
 import type { KeyRange } from '../../wire/messages/client-protocol.ts';
 import type { WireWatchEvent as WireEvent } from '../../wire/messages/watch-events.ts';
 import { reportCallers } from '../arguments/caller-stack.ts';

@@ -2,10 +2,10 @@
 import { AdminClient, type ArgumentsOf, type SendRequest } from '../../admin/client.ts';
 import { requestFailureKind, responseError } from '../../admin/failures.ts';
 import { type ResponseOf, ROUTES, type RouteName } from '../../admin/routes.ts';
+import { isProxyError } from '../../network/proxy-failures.ts';
 import { encoder } from '../../wire/bytes/text-coders.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { CLIENT_SUBPROTOCOL, TLS_PROBE_TARGET } from '../../wire/http/handshake.ts';
-import { isProxyError } from '../../wire/proxy-failures.ts';
 import type { PollFailure } from './cluster-tracker.ts';
 import type { RequestTimes } from './events-report.ts';
 import { nodeClock } from './node-clock.ts';

@@ -3,7 +3,7 @@ import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 
 import { formatSize } from '../../base/format.ts';
-import { messageOf } from '../../wire/thrown.ts';
+import { messageOf } from '../../base/thrown.ts';
 import {
   bytesToDraft,
   draftToBytes,

@@ -1,7 +1,8 @@
 /** etcd's errors: their gRPC status codes, and the exact messages by which clients recognize them. */
+
+import { messageOf } from '../../base/thrown.ts';
 import { type ErrorCode, QuorateError } from '../../wire/errors.ts';
 import { IMPORTING_MESSAGE } from '../../wire/messages/failure-to-error.ts';
-import { messageOf } from '../../wire/thrown.ts';
 import { TooManyFields } from '../protobuf/wire.ts';
 
 /** The gRPC status codes (https://grpc.io/docs/guides/status-codes). */

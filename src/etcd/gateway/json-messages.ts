@@ -1,7 +1,7 @@
 /** Parses a request body that consists of a sequence of JSON objects. */
 
+import { messageOf } from '../../base/thrown.ts';
 import { isBytes } from '../../wire/bytes/is-bytes.ts';
-import { messageOf } from '../../wire/thrown.ts';
 import { etcdError } from '../contract/etcd-errors.ts';
 import type { Json } from '../protobuf/types.ts';
 import { MAX_DEPTH, MAX_FIELDS, MalformedMessage, TooManyFields } from '../protobuf/wire.ts';

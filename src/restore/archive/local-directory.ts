@@ -3,10 +3,10 @@ import { readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 
 import { open } from '../../base/open-file.ts';
+import { errorCodeOf, messageOf } from '../../base/thrown.ts';
 import { syncDirectory } from '../../storage/disk/file-engine.ts';
 import { acquireDirectoryLock } from '../../storage/disk/lock.ts';
 import { errorWithHint, QuorateError } from '../../wire/errors.ts';
-import { errorCodeOf, messageOf } from '../../wire/thrown.ts';
 import { fileSource } from '../backups/byte-source.ts';
 import { openBackup } from '../backups/read-backup.ts';
 import type { ArchiveDirectory, ArchivedSnapshot, FileStamp } from './archive-directory.ts';

@@ -2,6 +2,7 @@
 import { stat } from 'node:fs/promises';
 
 import { open } from '../../base/open-file.ts';
+import { FILE_TYPE_DETECTION_BYTES, rejectWrongFileKind } from '../../input/file-kinds.ts';
 import {
   type BackupManifest,
   HASH_BYTES,
@@ -19,7 +20,6 @@ import {
   SNAPSHOT_CHUNK_BYTES,
 } from '../../storage/index.ts';
 import { errorWithHint, type QuorateError, wrapError } from '../../wire/errors.ts';
-import { FILE_TYPE_DETECTION_BYTES, rejectWrongFileKind } from '../../wire/snapshots/file-kinds.ts';
 import { FEATURE_LEVELS } from '../../wire/versions.ts';
 import { type ByteSource, fileSource } from './byte-source.ts';
 import { createFileHash, type FileHash } from './file-hash.ts';

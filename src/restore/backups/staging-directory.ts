@@ -5,9 +5,9 @@
 import { mkdir, mkdtemp, readdir, rename, rm, rmdir } from 'node:fs/promises';
 import path from 'node:path';
 
+import { errorCodeOf } from '../../base/thrown.ts';
 import { syncDirectory } from '../../storage/disk/file-engine.ts';
 import { errorWithHint } from '../../wire/errors.ts';
-import { errorCodeOf } from '../../wire/thrown.ts';
 import { deleteAtExit } from './delete-at-exit.ts';
 
 export { syncDirectory };

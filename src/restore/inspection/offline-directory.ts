@@ -8,6 +8,7 @@ import { stat } from 'node:fs/promises';
 import path from 'node:path';
 
 import { systemClock } from '../../base/system-clock.ts';
+import { rejectForeignDataDirectory } from '../../input/file-kinds.ts';
 import type { Membership } from '../../raft/contract/membership.ts';
 import { genesisMembership } from '../../server/cluster/members/genesis-members.ts';
 import { type EarlierLog, earlierLogOf } from '../../storage/contract/earlier-formats.ts';
@@ -24,7 +25,6 @@ import {
 import { decodeWatermarkFile, WATERMARK_FILE } from '../../storage/log/watermark-slots.ts';
 import { OfflineDirectory } from '../../storage/offline/offline-directory.ts';
 import { errorWithHint, QuorateError } from '../../wire/errors.ts';
-import { rejectForeignDataDirectory } from '../../wire/snapshots/file-kinds.ts';
 import { FEATURE_LEVELS } from '../../wire/versions.ts';
 
 export type { IdentityRecord };

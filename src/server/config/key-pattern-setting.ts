@@ -1,5 +1,5 @@
 /** The type of the items of `auditWrites` and `auditReads`. */
-import { findMisleadingText } from '../../wire/bytes/misleading-text.ts';
+import { findMisleadingText } from '../../base/misleading-text.ts';
 import { parseKeyRange } from './key-patterns.ts';
 import { toUnambiguousPattern, whyPatternMisleads } from './misleading-patterns.ts';
 import type { SettingKind } from './setting-kinds.ts';

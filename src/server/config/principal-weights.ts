@@ -1,8 +1,8 @@
 /** The type of the setting `principalWeights`: `user:fleet=10,address:10.0.0.7=4`, or an object in a file. */
 import { isIP } from 'node:net';
 
+import { findMisleadingText } from '../../base/misleading-text.ts';
 import type { ClientPrincipal, Principal, PrincipalWeights } from '../../kv/contract/principal.ts';
-import { findMisleadingText } from '../../wire/bytes/misleading-text.ts';
 import { addressPrincipal } from '../../wire/names/client-address.ts';
 import { isPrincipal } from '../../wire/names/principals.ts';
 import { integer, type SettingKind } from './setting-kinds.ts';

@@ -4,15 +4,15 @@
  */
 import { readFile } from 'node:fs/promises';
 
-import { findMisleadingPath } from '../../wire/bytes/misleading-text.ts';
-import { JsonError, parseStrictJson } from '../../wire/bytes/strict-json.ts';
-import { decodeTextFile } from '../../wire/bytes/text-file.ts';
+import { findMisleadingPath } from '../../base/misleading-text.ts';
+import { messageOf } from '../../base/thrown.ts';
+import { rejectWrongFileKind } from '../../input/file-kinds.ts';
+import { JsonError, parseStrictJson } from '../../input/strict-json.ts';
+import { decodeTextFile } from '../../input/text-file.ts';
 import { errorWithHint, QuorateError, wrapError } from '../../wire/errors.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import { isLoopback } from '../../wire/names/networks.ts';
 import { DEFAULT_HISTORY } from '../../wire/node-defaults.ts';
-import { rejectWrongFileKind } from '../../wire/snapshots/file-kinds.ts';
-import { messageOf } from '../../wire/thrown.ts';
 import { computeMemoryAllocation } from './memory-allocation.ts';
 import * as memory from './memory-limits.ts';
 import { SETTINGS } from './setting-definitions.ts';

@@ -4,8 +4,8 @@
  */
 import { isIP } from 'node:net';
 
+import { findMisleadingPath } from '../../base/misleading-text.ts';
 import { describeRange, parseQuantity } from '../../base/units.ts';
-import { findMisleadingPath } from '../../wire/bytes/misleading-text.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 
 export interface HostPort {

@@ -4,10 +4,10 @@
  */
 import { inspect } from 'node:util';
 
-import { findMisleadingText } from '../../wire/bytes/misleading-text.ts';
-import type { JsonError } from '../../wire/bytes/strict-json.ts';
-import { isPemText } from '../../wire/bytes/text-file.ts';
-import { trimFileValue } from '../../wire/bytes/trim-file-value.ts';
+import { findMisleadingText } from '../../base/misleading-text.ts';
+import type { JsonError } from '../../input/strict-json.ts';
+import { isPemText } from '../../input/text-file.ts';
+import { trimFileValue } from '../../input/trim-file-value.ts';
 import { errorWithHint, QuorateError } from '../../wire/errors.ts';
 import { isServiceVariable, toEnvName, toFlagName } from './flag-and-env-names.ts';
 import {

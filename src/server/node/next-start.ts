@@ -4,10 +4,10 @@
  * directory, have variants that change nothing. A step that is added to the start needs a row in `STEPS`.
  */
 import type { StartProblem } from '../../admin/status.ts';
+import { messageOf } from '../../base/thrown.ts';
 import { isDataLoss } from '../../storage/index.ts';
 import { CLUSTER_WIDE_SETTINGS, checkListenAddress } from '../../transport/index.ts';
 import { errorWithHint, QuorateError } from '../../wire/errors.ts';
-import { messageOf } from '../../wire/thrown.ts';
 import { openAuditLog } from '../access/audit/audit-log.ts';
 import { NodeCertificates } from '../access/certificates/node-certificates.ts';
 import { CERTS_HINT } from '../access/certificates/tls-files.ts';

@@ -1,10 +1,10 @@
+import { findMisleadingPath } from '../../base/misleading-text.ts';
 import { MIN_NODEJS_VERSION } from '../../base/nodejs-version.ts';
 import { systemClock } from '../../base/system-clock.ts';
+import { messageOf } from '../../base/thrown.ts';
+import { checkNodejsVersion } from '../../input/check-nodejs-version.ts';
 import { checkWebAssembly, recordNodeStart } from '../../storage/index.ts';
 import { findBrokenHooks } from '../../transport/index.ts';
-import { findMisleadingPath } from '../../wire/bytes/misleading-text.ts';
-import { checkNodejsVersion } from '../../wire/check-nodejs-version.ts';
-import { messageOf } from '../../wire/thrown.ts';
 import { openAuditLog } from '../access/audit/audit-log.ts';
 import { NodeCertificates } from '../access/certificates/node-certificates.ts';
 import { withFaults } from '../admin/faults.ts';

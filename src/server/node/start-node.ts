@@ -3,8 +3,8 @@ import { inspect } from 'node:util';
 
 import { withLoopbackHint } from '../../admin/loopback-names.ts';
 import type { NodeStatus } from '../../admin/status.ts';
+import { checkArgumentCount, checkNoOptions } from '../../input/extra-arguments.ts';
 import { errorWithHint, invalidArgumentError, QuorateError } from '../../wire/errors.ts';
-import { checkArgumentCount, checkNoOptions } from '../../wire/extra-arguments.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import type { InitOptions, InitResult } from '../cluster/bootstrap/init-requests.ts';
 import { FREE_PORT, withBoundPorts } from '../config/bound-ports.ts';

@@ -16,11 +16,11 @@ import type { IncomingMessage } from 'node:http';
 
 import { PROBE_ROUTES } from '../../admin/probe-routes.ts';
 import { ROUTES } from '../../admin/routes.ts';
+import { findInvisibleText, findMisleadingText } from '../../base/misleading-text.ts';
 import { ANONYMOUS_GATEWAY_PATHS, ANONYMOUS_GRPC_PATHS } from '../../etcd/contract/anonymous-paths.ts';
 import { ETCD_ERRORS } from '../../etcd/contract/etcd-errors.ts';
 import { isCertificate } from '../../kv/access/credentials.ts';
 import type { AnyRequest, CertificateCheckResult, HttpRejection } from '../../transport/index.ts';
-import { findInvisibleText, findMisleadingText } from '../../wire/bytes/misleading-text.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { TLS_PROBE_TARGET } from '../../wire/http/handshake.ts';
 import { anonymousIdentity, UNKNOWN_RENEWAL } from '../access/authentication/authenticator.ts';

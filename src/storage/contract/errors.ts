@@ -2,9 +2,10 @@
  * The errors for a data directory that cannot be opened or used. Each has a code, a message and usually a
  * hint.
  */
+
+import { errorCodeOf } from '../../base/thrown.ts';
 import type { Membership } from '../../raft/contract/membership.ts';
 import { errorWithHint, QuorateError } from '../../wire/errors.ts';
-import { errorCodeOf } from '../../wire/thrown.ts';
 import {
   describeRequiredRelease,
   INITIAL_FEATURE_LEVEL,

@@ -13,8 +13,9 @@
  *   quorate.replay/     temporary files of a start (wal-replay.ts)
  *   quorate.scratch     values that exceed the memory budget; unlinked as soon as it is open (scratch-file.ts)
  */
+
+import { errorCodeOf } from '../../base/thrown.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { errorCodeOf } from '../../wire/thrown.ts';
 import { corruptError, ioError, unusableDirectoryError } from '../contract/errors.ts';
 import type { DirectoryHandle } from '../contract/interfaces.ts';
 import { decodeWatermarkFile, WATERMARK_FILE } from '../log/watermark-slots.ts';

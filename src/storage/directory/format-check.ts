@@ -3,7 +3,7 @@
  * opened.
  */
 
-import { errorCodeOf } from '../../wire/thrown.ts';
+import { errorCodeOf } from '../../base/thrown.ts';
 import { verifyChecksumHeader } from '../contract/checksum-header.ts';
 import { unsupportedFormatError } from '../contract/errors.ts';
 import type { DirectoryHandle } from '../contract/interfaces.ts';

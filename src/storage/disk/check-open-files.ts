@@ -7,7 +7,7 @@ import { constants } from 'node:fs';
 import { access } from 'node:fs/promises';
 import path from 'node:path';
 
-import { errorCodeOf } from '../../wire/thrown.ts';
+import { errorCodeOf } from '../../base/thrown.ts';
 import { corruptError, dataLossError, unusableDirectoryError } from '../contract/errors.ts';
 import type { DirectoryHandle } from '../contract/interfaces.ts';
 import { LOG_DIRECTORY } from '../directory/directory-inspection.ts';

@@ -4,8 +4,8 @@
  * (server/maintenance/space/descriptor-monitor.ts).
  */
 import { systemClock } from '../../base/system-clock.ts';
+import { errorCodeOf } from '../../base/thrown.ts';
 import { sleep } from '../../base/wait.ts';
-import { errorCodeOf } from '../../wire/thrown.ts';
 
 const RETRY_MS = 100;
 /** 10 s in all. The operation then fails with its own error. */

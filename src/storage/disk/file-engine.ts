@@ -5,7 +5,7 @@ import path from 'node:path';
 import { callbackify, promisify } from 'node:util';
 
 import { open as openHandle } from '../../base/open-file.ts';
-import { errorCodeOf } from '../../wire/thrown.ts';
+import { errorCodeOf } from '../../base/thrown.ts';
 import type { FileEngine } from '../contract/interfaces.ts';
 import { temporaryName } from '../directory/directory-inspection.ts';
 import { retryIfOutOfDescriptors } from './descriptor-retry.ts';

@@ -5,7 +5,7 @@ import { constants } from 'node:fs';
 import { access, chmod, mkdir, readdir, realpath, rename, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
 
-import { errorCodeOf } from '../../wire/thrown.ts';
+import { errorCodeOf } from '../../base/thrown.ts';
 import { corruptError, directoryLockedError } from '../contract/errors.ts';
 import type {
   DirectoryHandle,

@@ -4,8 +4,8 @@ import { access, mkdtemp, readdir, rm, stat, symlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
+import { errorCodeOf, messageOf } from '../../base/thrown.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { errorCodeOf, messageOf } from '../../wire/thrown.ts';
 import { directoryLockedError, unusableDirectoryError } from '../contract/errors.ts';
 import { toUnusableDirectoryError } from '../directory/directory-inspection.ts';
 import { isUnsupported } from './file-engine.ts';

@@ -3,7 +3,7 @@
  * on it.
  */
 
-import { messageOf } from '../../wire/thrown.ts';
+import { messageOf } from '../../base/thrown.ts';
 import { settleAll } from '../cluster/settle-all.ts';
 import { removeScope } from './docker.ts';
 import { Engine } from './engine.ts';

@@ -1,8 +1,8 @@
 /** Finds the Docker Engine through testcontainers, and removes what a cluster has created on it. */
 import type * as Testcontainers from 'testcontainers';
 
+import { messageOf } from '../../base/thrown.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { messageOf } from '../../wire/thrown.ts';
 import { settleAll } from '../cluster/settle-all.ts';
 
 /** The label of every container, network and volume. Its value is the scope of the cluster. */

@@ -12,7 +12,7 @@ import path from 'node:path';
 import { text } from 'node:stream/consumers';
 
 import { systemClock } from '../../base/system-clock.ts';
-import { messageOf } from '../../wire/thrown.ts';
+import { messageOf } from '../../base/thrown.ts';
 import { unavailableError } from './docker.ts';
 import type { Engine } from './engine.ts';
 import { copyFiles, findProgram, type ImageFiles, packageFiles, programFiles } from './image-files.ts';

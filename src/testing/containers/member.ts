@@ -2,8 +2,8 @@
 import { type IncomingMessage, request } from 'node:http';
 import { text } from 'node:stream/consumers';
 
+import { messageOf } from '../../base/thrown.ts';
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
-import { messageOf } from '../../wire/thrown.ts';
 import type { Member, NodeState } from '../cluster/backend.ts';
 import type { NodeContainer } from './node-container.ts';
 import type { Pod } from './pod.ts';

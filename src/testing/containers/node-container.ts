@@ -6,8 +6,8 @@ import type { Readable } from 'node:stream';
 import type { GenericContainer } from 'testcontainers';
 
 import { systemClock } from '../../base/system-clock.ts';
+import { messageOf } from '../../base/thrown.ts';
 import { sleep } from '../../base/wait.ts';
-import { messageOf } from '../../wire/thrown.ts';
 import type { NodeState } from '../cluster/backend.ts';
 import type { Engine, EngineContainer, Mount } from './engine.ts';
 import { NODE_UID, VOLUME_MOUNT_PATH } from './node-command.ts';

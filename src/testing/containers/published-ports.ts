@@ -2,8 +2,8 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 
+import { messageOf } from '../../base/thrown.ts';
 import { parseEndpoint } from '../../wire/names/endpoints.ts';
-import { messageOf } from '../../wire/thrown.ts';
 import { HOST_OVERRIDE_ADVICE, unavailableError } from './docker.ts';
 
 const CONNECT_TIMEOUT_MS = 5_000;

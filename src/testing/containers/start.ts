@@ -1,8 +1,9 @@
 /** Starts a test cluster whose nodes run in containers. */
+
+import { messageOf } from '../../base/thrown.ts';
+import { checkArgumentCount } from '../../input/extra-arguments.ts';
 import { resolveSettings } from '../../server/config/resolve.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { checkArgumentCount } from '../../wire/extra-arguments.ts';
-import { messageOf } from '../../wire/thrown.ts';
 import type { Backend } from '../cluster/backend.ts';
 import { Cluster } from '../cluster/cluster.ts';
 import type { ContainerCluster, ContainerClusterOptions, TestSettings } from '../cluster/contract.ts';

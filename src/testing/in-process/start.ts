@@ -3,9 +3,9 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
+import { checkArgumentCount } from '../../input/extra-arguments.ts';
 import { resolveForHost } from '../../server/config/host-memory.ts';
 import type { NodeSettings } from '../../server/config/settings.ts';
-import { checkArgumentCount } from '../../wire/extra-arguments.ts';
 import type { Backend, Reachability } from '../cluster/backend.ts';
 import { Cluster } from '../cluster/cluster.ts';
 import type { TestCluster, TestClusterOptions, TestSettings } from '../cluster/contract.ts';

@@ -8,7 +8,7 @@ import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 
 import type { Cancel, Clock } from '../../base/clock.ts';
-import { TLS_REQUIRED } from '../../wire/tls-failures.ts';
+import { TLS_REQUIRED } from '../../network/tls-failures.ts';
 import { formatRawRejection } from './rejections.ts';
 
 interface PendingTlsHandshake {

@@ -10,9 +10,9 @@
 
 import { exponentialBackoffMs, withEqualJitter } from '../../base/backoff.ts';
 import type { Cancel, Clock } from '../../base/clock.ts';
+import { errorFromTlsFailure } from '../../network/tls-failures.ts';
 import type { ErrorCode } from '../../wire/errors.ts';
 import type { Endpoint } from '../../wire/names/endpoints.ts';
-import { errorFromTlsFailure } from '../../wire/tls-failures.ts';
 import type { DialedSocket, DialPeer } from '../sockets/frame-socket.ts';
 import type { LinkTuning } from './link-tuning.ts';
 

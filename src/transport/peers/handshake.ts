@@ -29,9 +29,10 @@
  *
  * The feature level is checked first, because it defines the meaning of all other fields of the hello.
  */
+
+import { REPEATED_RESTORE_HINT } from '../../network/restore-hints.ts';
 import type { ErrorCode } from '../../wire/errors.ts';
 import type { Genesis, PeerHello } from '../../wire/messages/peer-protocol.ts';
-import { REPEATED_RESTORE_HINT } from '../../wire/restore-hints.ts';
 import {
   describeRequiredRelease,
   INITIAL_FEATURE_LEVEL,

@@ -5,10 +5,10 @@
 
 import type { Cancel } from '../../base/clock.ts';
 import { systemClock } from '../../base/system-clock.ts';
+import { errorFromTlsFailure, TLS_REQUIRED, TLS_UNSUPPORTED } from '../../network/tls-failures.ts';
 import { isBytes } from '../../wire/bytes/is-bytes.ts';
 import { decodePeerFrame, encodePeerMessages } from '../../wire/messages/peer-codec.ts';
 import type { PeerStatus } from '../../wire/messages/peer-protocol.ts';
-import { errorFromTlsFailure, TLS_REQUIRED, TLS_UNSUPPORTED } from '../../wire/tls-failures.ts';
 import { dialWebSocket } from '../sockets/dial-socket.ts';
 import type { DialedSocket } from '../sockets/frame-socket.ts';
 import type { PeerEndpoint, PeerLinksOptions } from './peer-links-types.ts';

@@ -3,8 +3,8 @@ import type { ConnectionOptions } from 'node:tls';
 import { WebSocket } from 'ws';
 
 import { systemClock } from '../../base/system-clock.ts';
+import { DnsLookupQueue } from '../../network/dns-lookup-queue.ts';
 import { PEER_SUBPROTOCOL } from '../../wire/http/handshake.ts';
-import { DnsLookupQueue } from '../../wire/names/dns-lookup-queue.ts';
 import { type Endpoint, formatEndpoint } from '../../wire/names/endpoints.ts';
 import type { DialedSocket, DialPeer } from './frame-socket.ts';
 import { systemLookup } from './system-lookup.ts';

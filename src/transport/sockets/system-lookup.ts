@@ -8,7 +8,7 @@ import dns from 'node:dns';
 import { isIP } from 'node:net';
 
 import { systemClock } from '../../base/system-clock.ts';
-import type { DnsResolver } from '../../wire/names/dns-lookup-queue.ts';
+import type { DnsResolver } from '../../network/dns-lookup-queue.ts';
 
 type Lookup = DnsResolver['lookup'];
 

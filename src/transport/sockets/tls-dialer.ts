@@ -4,8 +4,8 @@
 import { X509Certificate } from 'node:crypto';
 import type { DetailedPeerCertificate, SecureContext } from 'node:tls';
 
+import { describeCertificateError } from '../../network/tls-failures.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { describeCertificateError } from '../../wire/tls-failures.ts';
 import { dial } from './dial-socket.ts';
 import type { DialedSocket, DialPeer } from './frame-socket.ts';
 import { nodeIdFromCertificate } from './tls-keys.ts';

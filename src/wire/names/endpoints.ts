@@ -1,4 +1,4 @@
-import { findMisleadingText } from '../bytes/misleading-text.ts';
+import { findMisleadingText } from '../../base/misleading-text.ts';
 import { DEFAULT_CLIENT_PORT } from '../defaults.ts';
 import { errorWithHint, type QuorateError } from '../errors.ts';
 

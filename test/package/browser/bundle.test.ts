@@ -58,7 +58,8 @@ afterEach(() => {
 test('the bundle contains nothing of Node.js, ws or the server, and only croner and msgpackr as packages', () => {
   const inputs = Object.keys(result.metafile.inputs);
   const foreign = inputs.filter(
-    (name) => !/^(?:src\/(?:base|client|ops|wire)|node_modules\/(?:croner|msgpackr))\//u.test(name),
+    (name) =>
+      !/^(?:src\/(?:base|client|input|network|ops|wire)|node_modules\/(?:croner|msgpackr))\//u.test(name),
   );
   expect(foreign).toEqual([]);
   expect(result.warnings).toEqual([]);

@@ -89,9 +89,11 @@ test('the program of the client commands contains no code of a node or of the ot
   const sources = (await readFile(path.join(MAIN, '../main-client.js'), 'utf8'))
     .split('\n')
     .filter((line) => line.startsWith('// dist/'));
-  const dirs = sources.flatMap((source) => /dist\/((?:cli\/|server\/)?[^/]+)\//u.exec(source)?.[1] ?? []);
+  const dirs = sources.flatMap(
+    (source) => /dist\/((?:cli\/commands\/|cli\/|server\/)?[^/]+)\//u.exec(source)?.[1] ?? [],
+  );
   const needed =
-    /^(?:admin|base|cli|cli\/(?:cluster|command|data|fence|keys|lease|lock|queue|session|status|terminal|txn|watch)|client|health|ops|server|server\/host|wire)$/u;
+    /^(?:admin|base|cli|cli\/(?:arguments|cluster|terminal)|cli\/commands\/(?:data|fence|keys|lease|lock|queue|session|status|txn|watch)|client|health|input|network|ops|server|server\/host|wire)$/u;
   expect(dirs).toContain('client');
   expect(dirs.filter((dir) => !needed.test(dir))).toEqual([]);
 });

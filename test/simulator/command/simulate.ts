@@ -4,13 +4,13 @@
  */
 import { randomInt } from 'node:crypto';
 
+import { messageOf } from '../../../src/base/thrown.ts';
 import { createOutput } from '../../../src/cli/arguments/client-flags.ts';
 import { EXIT, type ExitCode } from '../../../src/cli/terminal/exit-codes.ts';
 import type { Io } from '../../../src/cli/terminal/io.ts';
 import type { Output } from '../../../src/cli/terminal/output.ts';
 import { StopSignals } from '../../../src/cli/terminal/stop-signals.ts';
 import { invalidArgumentError } from '../../../src/wire/errors.ts';
-import { messageOf } from '../../../src/wire/thrown.ts';
 import type { PlanOptions, RunPlan } from '../index.ts';
 import { generatePlan, RunTotals, runPlan, withFaults } from '../index.ts';
 import { CpuProfile } from './cpu-profile.ts';

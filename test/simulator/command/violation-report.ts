@@ -2,8 +2,8 @@
  * Reports a simulation seed that violated an invariant, together with the faults that cause the violation.
  */
 
+import { messageOf } from '../../../src/base/thrown.ts';
 import { columnWidths, formatTableRow } from '../../../src/cli/terminal/table.ts';
-import { messageOf } from '../../../src/wire/thrown.ts';
 import {
   failureSignature,
   InvariantViolation,

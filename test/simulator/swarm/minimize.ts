@@ -4,7 +4,7 @@
  * changes the rest of the run as little as possible.
  */
 
-import { messageOf } from '../../../src/wire/thrown.ts';
+import { messageOf } from '../../../src/base/thrown.ts';
 import { InvariantViolation } from '../invariants/model/invariant.ts';
 import type { RunPlan } from './plan/plan.ts';
 import { runPlan } from './run-plan.ts';

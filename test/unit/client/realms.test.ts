@@ -3,9 +3,9 @@ import { runInNewContext, runInThisContext } from 'node:vm';
 import { Packr } from 'msgpackr';
 import { expect, test } from 'vitest';
 
+import { messageOf } from '../../../src/base/thrown.ts';
 import { connect, QuorateError } from '../../../src/client/index.ts';
 import { msgpack } from '../../../src/client/msgpack/index.ts';
-import { messageOf } from '../../../src/wire/thrown.ts';
 import { StoreNode } from './store-node.ts';
 
 test('bytes from another realm are keys, ends of ranges and values, and an imitation is rejected', async () => {

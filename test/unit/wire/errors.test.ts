@@ -1,9 +1,9 @@
 import { runInNewContext } from 'node:vm';
 import { describe, expect, it } from 'vitest';
 
+import { messageOf } from '../../../src/base/thrown.ts';
 import { ERROR_CODES, ERROR_DESCRIPTIONS, isErrorCode, QuorateError } from '../../../src/wire/errors.ts';
 import { errorFromFailedMessage, errorFromFailure } from '../../../src/wire/messages/failure-to-error.ts';
-import { messageOf } from '../../../src/wire/thrown.ts';
 import { SERVER_MESSAGES } from './samples.ts';
 
 /** Programs compare these names, so they must not change. */

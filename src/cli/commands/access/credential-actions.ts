@@ -5,13 +5,13 @@ import { X509Certificate } from 'node:crypto';
 import { readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
 
+import { decodeTextFile } from '../../../input/text-file.ts';
 import type { AccessState } from '../../../kv/access/access-state.ts';
 import type { AccessChange } from '../../../kv/access/changes.ts';
 import { normalizeSerial, tokenIdOf } from '../../../kv/access/credentials.ts';
 import { hashNewPassword } from '../../../server/access/authentication/passwords.ts';
 import { hashToken, isTokenText, newToken } from '../../../server/access/authentication/tokens.ts';
 import { parseSerial } from '../../../server/access/authorization/rules-parser.ts';
-import { decodeTextFile } from '../../../wire/bytes/text-file.ts';
 import { TLS_FILES } from '../../../wire/defaults.ts';
 import { errorWithHint, invalidArgumentError, QuorateError } from '../../../wire/errors.ts';
 import { withInputFile } from '../../terminal/files.ts';

@@ -1,6 +1,7 @@
 /** The commands of `quorate access` that concern the rules as a whole. */
 import { buffer } from 'node:stream/consumers';
 
+import { findMisleadingText } from '../../../base/misleading-text.ts';
 import { AccessState } from '../../../kv/access/access-state.ts';
 import type { AccessChange } from '../../../kv/access/changes.ts';
 import { diffRules } from '../../../kv/access/difference.ts';
@@ -16,7 +17,6 @@ import {
   type RulesFile,
   rulesFromFile,
 } from '../../../server/access/authorization/rules-parser.ts';
-import { findMisleadingText } from '../../../wire/bytes/misleading-text.ts';
 import { invalidArgumentError, QuorateError } from '../../../wire/errors.ts';
 import { EXIT, type ExitCode } from '../../terminal/exit-codes.ts';
 import { inputName } from '../../terminal/files.ts';

@@ -1,9 +1,9 @@
 /** Reads and writes the files of `quorate certs`. */
 import { readdir, readFile } from 'node:fs/promises';
 
-import { decodePemFile } from '../../../wire/bytes/text-file.ts';
+import { messageOf } from '../../../base/thrown.ts';
+import { decodePemFile } from '../../../input/text-file.ts';
 import { errorWithHint } from '../../../wire/errors.ts';
-import { messageOf } from '../../../wire/thrown.ts';
 import { replaceFile } from '../../terminal/replace-file.ts';
 
 /** Returns the text of a file; null if the file does not exist. */

@@ -2,10 +2,10 @@
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 
+import { findMisleadingText } from '../../../base/misleading-text.ts';
 import { shellQuote } from '../../../base/printable.ts';
 import { contextsPath, haveSameAddresses } from '../../../client/nodejs/contexts.ts';
-import { findMisleadingText } from '../../../wire/bytes/misleading-text.ts';
-import { trimFileValue } from '../../../wire/bytes/trim-file-value.ts';
+import { trimFileValue } from '../../../input/trim-file-value.ts';
 import { invalidArgumentError } from '../../../wire/errors.ts';
 import {
   credentialsFromUrl,

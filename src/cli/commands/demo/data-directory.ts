@@ -8,8 +8,8 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import * as v from 'valibot';
 
+import { messageOf } from '../../../base/thrown.ts';
 import { errorWithHint, type QuorateError } from '../../../wire/errors.ts';
-import { messageOf } from '../../../wire/thrown.ts';
 
 export interface DemoDirectory {
   readonly path: string;

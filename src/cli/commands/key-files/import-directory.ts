@@ -3,8 +3,8 @@ import { existsSync } from 'node:fs';
 import { readdir, realpath, stat } from 'node:fs/promises';
 import path from 'node:path';
 
+import { rejectForeignDataDirectory } from '../../../input/file-kinds.ts';
 import { invalidArgumentError, QuorateError } from '../../../wire/errors.ts';
-import { rejectForeignDataDirectory } from '../../../wire/snapshots/file-kinds.ts';
 import { fileError } from '../../terminal/files.ts';
 import {
   type FileEntry,

@@ -1,10 +1,10 @@
 /** Decides which entries of a file are imported, and whether the prefix may be pruned against them. */
 import { formatDuration } from '../../../base/format.ts';
+import { findInvisibleText } from '../../../base/misleading-text.ts';
 import { shellQuote } from '../../../base/printable.ts';
 import { FINAL_SEPARATOR } from '../../../client/arguments/delete-ranges.ts';
 import type { ImportEntry } from '../../../client/import/index.ts';
 import { LEAVE_KEY, type MarkedEntry } from '../../../client/import/key-import.ts';
-import { findInvisibleText } from '../../../wire/bytes/misleading-text.ts';
 import { invalidArgumentError, QuorateError } from '../../../wire/errors.ts';
 import {
   type ExportHeader,

@@ -5,9 +5,9 @@ import { constants } from 'node:os';
 
 import { exponentialBackoffMs } from '../../../base/backoff.ts';
 import { systemClock } from '../../../base/system-clock.ts';
+import { messageOf } from '../../../base/thrown.ts';
 import { sleep } from '../../../base/wait.ts';
 import { QuorateError } from '../../../wire/errors.ts';
-import { messageOf } from '../../../wire/thrown.ts';
 import { createProcessGroup, type ProcessGroup } from './process-group.ts';
 import { Watchdog } from './watchdog.ts';
 

@@ -5,6 +5,8 @@ import type { FileHandle } from 'node:fs/promises';
 import { resolve as absolutePath } from 'node:path';
 
 import { open } from '../../../base/open-file.ts';
+import { messageOf } from '../../../base/thrown.ts';
+import { rejectForeignDataDirectory, rejectWrongFileKind } from '../../../input/file-kinds.ts';
 import {
   ClusterImport,
   type CutoverOptions,
@@ -18,8 +20,6 @@ import {
   toMigrationError,
 } from '../../../migration/index.ts';
 import { errorWithHint, invalidArgumentError, QuorateError } from '../../../wire/errors.ts';
-import { rejectForeignDataDirectory, rejectWrongFileKind } from '../../../wire/snapshots/file-kinds.ts';
-import { messageOf } from '../../../wire/thrown.ts';
 import { inputName, readFileHeader, withRereadableFile } from '../../terminal/files.ts';
 import type { Io } from '../../terminal/io.ts';
 import { LoggedSteps } from '../../terminal/progress-steps.ts';

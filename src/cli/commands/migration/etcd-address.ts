@@ -2,12 +2,12 @@
 import { readFileSync } from 'node:fs';
 import { createSecureContext } from 'node:tls';
 
+import { messageOf } from '../../../base/thrown.ts';
 import { readCertificates } from '../../../client/nodejs/tls-certificates.ts';
+import { decodePemFile } from '../../../input/text-file.ts';
 import type { EtcdAddress } from '../../../migration/index.ts';
-import { decodePemFile } from '../../../wire/bytes/text-file.ts';
 import { invalidArgumentError } from '../../../wire/errors.ts';
 import { formatEndpoint, parseEndpoints } from '../../../wire/names/endpoints.ts';
-import { messageOf } from '../../../wire/thrown.ts';
 import { type ConnectionSettings, isSecure } from '../../cluster/connection.ts';
 
 type Side = 'from' | 'to';

@@ -4,6 +4,7 @@ import { stat } from 'node:fs/promises';
 import path from 'node:path';
 import type { Writable } from 'node:stream';
 
+import { rejectForeignDataDirectory } from '../../../input/file-kinds.ts';
 import { filterFilesByKind } from '../../../restore/archive/archive-directory.ts';
 import {
   type ArchiveRange,
@@ -15,7 +16,6 @@ import { LocalArchiveDirectory } from '../../../restore/archive/local-directory.
 import { loadRestorePoint, type RestoreTarget } from '../../../restore/archive/restore-point.ts';
 import type { BackupSource } from '../../../restore/backups/new-cluster.ts';
 import { invalidArgumentError, QuorateError } from '../../../wire/errors.ts';
-import { rejectForeignDataDirectory } from '../../../wire/snapshots/file-kinds.ts';
 import type { Output, OutputRow } from '../../terminal/output.ts';
 import { type LoggedSteps, ProgressSteps } from '../../terminal/progress-steps.ts';
 

@@ -5,13 +5,13 @@
 import type { Writable } from 'node:stream';
 
 import type { ProgressStep } from '../../../base/progress-step.ts';
+import { RESTORE_ONCE_HINT } from '../../../network/restore-hints.ts';
 import { restoreInPlace } from '../../../restore/backups/in-place.ts';
 import type { BackupSource, NewCluster, NewClusterOptions } from '../../../restore/backups/new-cluster.ts';
 import { salvageState } from '../../../restore/inspection/salvage.ts';
 import { applyNewerStoredRules } from '../../../restore/inspection/stored-rules.ts';
 import { errorWithHint, invalidArgumentError } from '../../../wire/errors.ts';
 import { incarnationOf } from '../../../wire/names/member-id.ts';
-import { RESTORE_ONCE_HINT } from '../../../wire/restore-hints.ts';
 import { formatSalvageCommand } from '../../terminal/format-salvage-command.ts';
 import { describeDataLoss, requireNoDataLoss, toSalvageError } from './salvage-report.ts';
 

@@ -3,9 +3,9 @@ import { readSync, writeFileSync } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
 
 import { open } from '../../../base/open-file.ts';
+import { messageOf } from '../../../base/thrown.ts';
 import type { BackupManifest } from '../../../server/recovery/backup-file.ts';
 import { errorWithHint, wrapError } from '../../../wire/errors.ts';
-import { messageOf } from '../../../wire/thrown.ts';
 import type { OutputStream } from '../../terminal/io.ts';
 import { verifyWithProgress } from './save-progress.ts';
 

@@ -8,9 +8,9 @@ import { WriteStream as Terminal } from 'node:tty';
 import { inspect } from 'node:util';
 import type { Logger } from 'pino';
 
+import { messageOf } from '../../../base/thrown.ts';
 import { createLogger, type LogSettings } from '../../../server/host/json-logger.ts';
 import { bufferedChunksOf, makeNonBlocking } from '../../../transport/node-internals/streams.ts';
-import { messageOf } from '../../../wire/thrown.ts';
 import { unescaped } from '../../terminal/escaping-stream.ts';
 import { EXIT, type ExitCode, exitCodeOf } from '../../terminal/exit-codes.ts';
 import { logError, toQuorateError } from '../../terminal/format-error.ts';

@@ -2,12 +2,12 @@
 import { constants } from 'node:fs';
 import { access } from 'node:fs/promises';
 
+import { messageOf } from '../../../base/thrown.ts';
 import { resolveForHost } from '../../../server/config/host-memory.ts';
 import { readSettingsFile } from '../../../server/config/resolve.ts';
 import type { NodeSettings } from '../../../server/config/settings.ts';
 import type { SettingsInput } from '../../../server/config/sources.ts';
 import { errorWithHint } from '../../../wire/errors.ts';
-import { messageOf } from '../../../wire/thrown.ts';
 
 /**
  * Returns the settings of the next start, or rejects as that start would. `config` is the value of

@@ -1,8 +1,8 @@
 /** Converts the JSON of a transaction to the argument of `db.txn`, which checks the names and types of fields. */
 import { checkNoUnknownFields } from '../../../client/arguments/checked-options.ts';
 import type { LockToken, Range, Txn } from '../../../client/index.ts';
+import { describeField, JsonError, parseStrictJson } from '../../../input/strict-json.ts';
 import { fromBase64Json } from '../../../wire/bytes/json-bytes.ts';
-import { describeField, JsonError, parseStrictJson } from '../../../wire/bytes/strict-json.ts';
 import { invalidArgumentError, QuorateError, wrapError } from '../../../wire/errors.ts';
 import { parseSequentialKey } from '../fence/command.ts';
 import { rejectUnnamedInternalKeys } from '../keys/internal-keys.ts';

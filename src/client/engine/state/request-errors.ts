@@ -2,6 +2,7 @@
  * Creates the engine's errors, and chooses which error the caller gets if a request has failed several times.
  */
 import type { Millis } from '../../../base/clock.ts';
+import { isProxyError } from '../../../network/proxy-failures.ts';
 import {
   type ErrorCode,
   type ErrorDetails,
@@ -12,7 +13,6 @@ import {
   withoutStackTrace,
 } from '../../../wire/errors.ts';
 import { describeFailures } from '../../../wire/names/endpoints.ts';
-import { isProxyError } from '../../../wire/proxy-failures.ts';
 import { isWrite } from '../rules/request-payload.ts';
 import { MAX_WAITING_BYTES, OVERLOADED_RETRY_DELAY_MS } from '../rules/timeouts-and-limits.ts';
 import { type EndpointState, isPermanentRejection } from './endpoint.ts';

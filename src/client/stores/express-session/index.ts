@@ -5,7 +5,7 @@
 // oxlint-disable typescript/no-misused-promises, promise/no-callback-in-promise -- methods offer both styles
 import { type Session, type SessionData, Store } from 'express-session';
 
-import { errorCodeOf } from '../../../wire/thrown.ts';
+import { errorCodeOf } from '../../../base/thrown.ts';
 import { checkKeyTtl, checkNoUnknownFields } from '../../arguments/checked-options.ts';
 import type { Namespace } from '../../namespace.ts';
 import { storeNamespace } from '../prefixes.ts';

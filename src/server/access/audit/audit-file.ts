@@ -15,9 +15,9 @@ import { constants } from 'node:fs';
 
 import type { Cancel, Clock, Millis } from '../../../base/clock.ts';
 import { open } from '../../../base/open-file.ts';
+import { messageOf } from '../../../base/thrown.ts';
 import { withoutPool } from '../../../wire/bytes/unpooled.ts';
 import { errorWithHint } from '../../../wire/errors.ts';
-import { messageOf } from '../../../wire/thrown.ts';
 import type { AuditRecord } from '../../host/audit.ts';
 import type { Logger } from '../../host/logger.ts';
 import { counterKeyFor } from './counter-key.ts';

@@ -13,11 +13,11 @@ import {
 } from '../../../kv/access/credentials.ts';
 import { type AccessRules, NO_RULES, ROOT } from '../../../kv/access/rules.ts';
 import { type ClientPrincipal, userNameOf } from '../../../kv/contract/principal.ts';
+import { describeCertificateError } from '../../../network/tls-failures.ts';
 import type { CertificateCheckResult } from '../../../transport/index.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { addressPrincipal } from '../../../wire/names/client-address.ts';
 import { percentEncode, userPrincipal } from '../../../wire/names/principals.ts';
-import { describeCertificateError } from '../../../wire/tls-failures.ts';
 import type {
   AuthenticationService,
   ClientIdentity,

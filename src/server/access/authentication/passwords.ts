@@ -22,7 +22,7 @@ import {
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 
-import { findInvisibleText } from '../../../wire/bytes/misleading-text.ts';
+import { findInvisibleText } from '../../../base/misleading-text.ts';
 import { invalidArgumentError } from '../../../wire/errors.ts';
 import { LEVEL_0_4 } from '../../../wire/versions.ts';
 import { CODE_DIRECTORY } from '../../host/package-files.ts';

@@ -13,6 +13,8 @@
  *
  * The user `root` always exists, and has the role `root`.
  */
+
+import { findInvisibleText, findMisleadingText } from '../../../base/misleading-text.ts';
 import { isAccessName, isPasswordHash } from '../../../kv/access/change-codec.ts';
 import { normalizeSerial, tokenIdOf } from '../../../kv/access/credentials.ts';
 import {
@@ -23,7 +25,6 @@ import {
   ROOT,
   type Role,
 } from '../../../kv/access/rules.ts';
-import { findInvisibleText, findMisleadingText } from '../../../wire/bytes/misleading-text.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { percentEncode } from '../../../wire/names/principals.ts';
 import { closestSpelling } from '../../config/spelling.ts';

@@ -4,8 +4,8 @@
  * also works for links, mounts and replaced files.
  */
 import type { Cancel, Clock } from '../../../base/clock.ts';
+import { messageOf } from '../../../base/thrown.ts';
 import { QuorateError } from '../../../wire/errors.ts';
-import { messageOf } from '../../../wire/thrown.ts';
 import type { Logger } from '../../host/logger.ts';
 
 const POLL_INTERVAL_MS = 1_000;

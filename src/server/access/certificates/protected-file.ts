@@ -6,7 +6,7 @@ import { constants } from 'node:fs';
 
 import { open } from '../../../base/open-file.ts';
 import { shellQuote } from '../../../base/printable.ts';
-import { decodePemFile } from '../../../wire/bytes/text-file.ts';
+import { decodePemFile } from '../../../input/text-file.ts';
 import { errorWithHint, QuorateError, wrapError } from '../../../wire/errors.ts';
 
 const OTHERS_WRITE = 0o002;

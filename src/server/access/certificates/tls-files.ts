@@ -5,8 +5,8 @@
 import { createHash, createPrivateKey, X509Certificate } from 'node:crypto';
 import path from 'node:path';
 
+import { findMangledPem } from '../../../input/text-file.ts';
 import { allowsClientAuth, nodeIdFromCertificate, type TlsKeys } from '../../../transport/index.ts';
-import { findMangledPem } from '../../../wire/bytes/text-file.ts';
 import { TLS_FILES } from '../../../wire/defaults.ts';
 import { errorWithHint, type QuorateError } from '../../../wire/errors.ts';
 import { readProtectedFile } from './protected-file.ts';

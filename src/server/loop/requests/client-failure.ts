@@ -1,8 +1,8 @@
 import type { Millis } from '../../../base/clock.ts';
+import { messageOf } from '../../../base/thrown.ts';
 import type { ErrorCode, ErrorDetails, Outcome } from '../../../wire/errors.ts';
 import type { ServerMessage } from '../../../wire/messages/client-protocol.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
-import { messageOf } from '../../../wire/thrown.ts';
 import type { LeaderView } from '../../contract/leader-view.ts';
 
 /**

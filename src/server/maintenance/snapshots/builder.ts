@@ -11,6 +11,7 @@
  * tries again after increasing pauses.
  */
 import type { Cancel, Millis } from '../../../base/clock.ts';
+import { messageOf } from '../../../base/thrown.ts';
 import type { Revision } from '../../../kv/contract/operation-and-query-types.ts';
 import type { StateCapture, StateMachine } from '../../../kv/index.ts';
 import type { DecisionLogger } from '../../../raft/contract/io.ts';
@@ -19,7 +20,6 @@ import type { LogIndex, LogPosition, Term, TermRun } from '../../../raft/contrac
 import type { SnapshotMetadata, SnapshotStore, SnapshotWriter } from '../../../storage/index.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { SnapshotManifest } from '../../../wire/messages/peer-protocol.ts';
-import { messageOf } from '../../../wire/thrown.ts';
 import type { HostClock } from '../../host/node-host.ts';
 import type { StageTimer } from '../../metrics/stage-timer.ts';
 import type { BackgroundRateLimiter } from './background-rate-limiter.ts';

@@ -9,9 +9,10 @@
  * log are deleted. While two nodes have different states, the last snapshot from before the divergence is
  * kept as well. A third node can replay the log from that snapshot, and so show which state is right.
  */
+
+import { messageOf } from '../../../base/thrown.ts';
 import type { LogIndex } from '../../../raft/contract/types.ts';
 import type { SnapshotManifest, SnapshotStore } from '../../../storage/index.ts';
-import { messageOf } from '../../../wire/thrown.ts';
 
 const RETAINED_SNAPSHOTS = 2;
 

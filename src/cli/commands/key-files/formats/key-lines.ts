@@ -12,13 +12,13 @@
  */
 import { createReadStream } from 'node:fs';
 
+import { rejectWrongFileKind } from '../../../../input/file-kinds.ts';
+import { JsonError, parseJsonKeepingNumbers } from '../../../../input/strict-json.ts';
+import { decodeTextFile, encodingOf, type TextEncoding } from '../../../../input/text-file.ts';
 import { bytesToJson, fromBase64Json } from '../../../../wire/bytes/json-bytes.ts';
-import { JsonError, parseJsonKeepingNumbers } from '../../../../wire/bytes/strict-json.ts';
-import { decodeTextFile, encodingOf, type TextEncoding } from '../../../../wire/bytes/text-file.ts';
 import { MAX_TTL_MS } from '../../../../wire/defaults.ts';
 import { errorWithHint, invalidArgumentError, QuorateError, wrapError } from '../../../../wire/errors.ts';
 import { parseWaitQueue } from '../../../../wire/keys/wait-queue-keys.ts';
-import { rejectWrongFileKind } from '../../../../wire/snapshots/file-kinds.ts';
 import { toPrintableJson } from '../../../terminal/bytes-to-text.ts';
 import { fileError, readFileHeader } from '../../../terminal/files.ts';
 import { ENCODING_HINT } from '../../../terminal/text-input.ts';

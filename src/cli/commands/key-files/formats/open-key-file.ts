@@ -1,15 +1,15 @@
 /** Selects the format of a file, and loads its parser. */
 import path from 'node:path';
 
+import { CONVERSION_HINT, type FileKindName } from '../../../../input/file-kinds.ts';
 import {
   type DocumentOptions,
   JsonError,
   parseJsonKeepingNumbers,
   TooManyValuesError,
-} from '../../../../wire/bytes/strict-json.ts';
-import { encodingOf } from '../../../../wire/bytes/text-file.ts';
+} from '../../../../input/strict-json.ts';
+import { encodingOf } from '../../../../input/text-file.ts';
 import { invalidArgumentError } from '../../../../wire/errors.ts';
-import { CONVERSION_HINT, type FileKindName } from '../../../../wire/snapshots/file-kinds.ts';
 import { runUntilInterrupted } from '../../../terminal/blocking-work.ts';
 import { inputName, readFileHeader } from '../../../terminal/files.ts';
 import { parseText, readTextBytes } from '../../../terminal/text-input.ts';

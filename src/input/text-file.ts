@@ -4,7 +4,7 @@
  */
 import { getBOMEncoding } from '@exodus/bytes/encoding-lite.js';
 
-import { lenientDecoder, strictDecoder } from './text-coders.ts';
+import { lenientDecoder, strictDecoder } from '../wire/bytes/text-coders.ts';
 
 export type TextEncoding = 'utf-8' | 'utf-16le' | 'utf-16be';
 

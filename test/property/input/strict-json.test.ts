@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
-import { JsonError, parseStrictJson } from '../../../src/wire/bytes/strict-json.ts';
+import { JsonError, parseStrictJson } from '../../../src/input/strict-json.ts';
 import { runs } from '../../support/runs.ts';
 
 /** What `JSON.parse` accepts, but misreads. */

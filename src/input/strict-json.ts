@@ -2,7 +2,7 @@
  * Parses JSON that people or their scripts have written. `JSON.parse` keeps the last of two fields with the
  * same name, rounds numbers, and often quotes the text, which may have secrets, instead of naming the place.
  */
-import { messageOf } from '../thrown.ts';
+import { messageOf } from '../base/thrown.ts';
 
 /** Bounds the recursion. The deepest transaction that a node accepts has about 400 levels. */
 const MAX_DEPTH = 512;

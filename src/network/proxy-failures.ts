@@ -1,5 +1,5 @@
 /** Explains the HTTP responses that contain no error of a node. Most of them come from a reverse proxy. */
-import { type ErrorCode, QuorateError } from './errors.ts';
+import { type ErrorCode, QuorateError } from '../wire/errors.ts';
 
 const REASON = 'proxy';
 const HINT = 'if a proxy is in front of the nodes, check its error log, and compare it with cluster/nginx';

@@ -2,20 +2,20 @@
  * Lists the locks, elections, semaphores and queues that exist, and frees a lock. One exists while it has a
  * key.
  */
-import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
-import { parseWaitQueue, waitQueueNamePrefix } from '../../wire/keys/wait-queue-keys.ts';
-import { withBigintJson } from '../arguments/bigint-json.ts';
-import { checkInteger, type TimeoutAndSignal } from '../arguments/checked-options.ts';
-import { IDENTITY_CODEC } from '../arguments/codec.ts';
-import type { Entry } from '../arguments/entry.ts';
-import type { KeyspaceView } from '../arguments/keyspace-view.ts';
-import type { CallOptions } from '../arguments/options.ts';
-import { type QueueCounts, QueueStore } from '../queues/store.ts';
-import { untraced } from '../requests/untraced.ts';
-import type { CoordinationContext } from './lock-handle.ts';
-import { type LockContender, toContender } from './lock-status.ts';
-import { namedCall } from './named-errors.ts';
-import { sequentialKeyText, waitQueuePrefixText } from './wait-queue.ts';
+import { invalidArgumentError, QuorateError } from '../wire/errors.ts';
+import { parseWaitQueue, waitQueueNamePrefix } from '../wire/keys/wait-queue-keys.ts';
+import { withBigintJson } from './arguments/bigint-json.ts';
+import { checkInteger, type TimeoutAndSignal } from './arguments/checked-options.ts';
+import { IDENTITY_CODEC } from './arguments/codec.ts';
+import type { Entry } from './arguments/entry.ts';
+import type { KeyspaceView } from './arguments/keyspace-view.ts';
+import type { CallOptions } from './arguments/options.ts';
+import type { CoordinationContext } from './coordination/lock-handle.ts';
+import { type LockContender, toContender } from './coordination/lock-status.ts';
+import { namedCall } from './coordination/named-errors.ts';
+import { sequentialKeyText, waitQueuePrefixText } from './coordination/wait-queue.ts';
+import { type QueueCounts, QueueStore } from './queues/store.ts';
+import { untraced } from './requests/untraced.ts';
 
 const LOCK_KINDS = ['lock', 'election', 'semaphore'] as const;
 /**

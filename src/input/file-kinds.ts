@@ -2,9 +2,9 @@
  * Recognizes files that were given to the wrong command, most of them from another store. A command asks only
  * after its own parser has rejected the file, so a wrong guess never rejects a valid one.
  */
-import { shellQuote } from '../../base/printable.ts';
-import { encodingOf } from '../bytes/text-file.ts';
-import { invalidArgumentError, QuorateError } from '../errors.ts';
+import { shellQuote } from '../base/printable.ts';
+import { invalidArgumentError, QuorateError } from '../wire/errors.ts';
+import { encodingOf } from './text-file.ts';
 
 /** A kind is recognized by this many bytes at the beginning of a file. */
 export const FILE_TYPE_DETECTION_BYTES = 4_096;

@@ -2,7 +2,7 @@
  * Converts the TLS errors of an outgoing connection into errors that tell the user what to do. Node.js
  * identifies TLS errors by a mix of OpenSSL's codes and its own codes.
  */
-import { QuorateError } from './errors.ts';
+import { QuorateError } from '../wire/errors.ts';
 
 /** The message with which a node rejects a plaintext request. */
 export const TLS_REQUIRED = 'this port requires TLS: connect with quorates:// or https://';

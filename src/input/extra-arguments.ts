@@ -1,5 +1,5 @@
 /** Rejects the extra arguments of a public method, which JavaScript would silently ignore. */
-import { invalidArgumentError } from './errors.ts';
+import { invalidArgumentError } from '../wire/errors.ts';
 
 const OPTION_NAME = /^(?:signal|force|timeout|\w+Ms)$/u;
 

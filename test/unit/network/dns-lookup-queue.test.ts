@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-import { DnsLookupQueue, type HostAddress } from '../../../src/wire/names/dns-lookup-queue.ts';
+import { DnsLookupQueue, type HostAddress } from '../../../src/network/dns-lookup-queue.ts';
 
 const ADDRESSES = [{ address: '10.0.0.1', family: 4 }];
 
