@@ -29,7 +29,7 @@ export interface Backend<M extends Member> {
   /**
    * Bootstraps the cluster. Returns false if the nodes are still starting, so that the call must be repeated.
    */
-  found(): Promise<boolean>;
+  bootstrap(): Promise<boolean>;
   /** Sets all links between the nodes. They stay so through restarts. */
   setLinks(hears: Reachability): Promise<void>;
   /** Clears the faults that only this back end has. */

@@ -37,7 +37,7 @@ export class Cluster<M extends Member> {
   async start(): Promise<TestCluster> {
     const members = this.#members;
     await settleAll(members.map((member) => member.start()));
-    await this.#poll('bootstrapped a cluster', async () => (await this.#backend.found()) || undefined);
+    await this.#poll('bootstrapped a cluster', async () => (await this.#backend.bootstrap()) || undefined);
     await this.#leader();
     return {
       url: `quorate://${members.map(({ clientAddress }) => clientAddress).join(',')}`,

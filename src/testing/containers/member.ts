@@ -46,7 +46,7 @@ export class ContainerMember implements Member {
   }
 
   /** The nodes are known to be new, so they need not wait for the greeting of an older cluster. */
-  async found(): Promise<boolean> {
+  async bootstrap(): Promise<boolean> {
     return (await this.#ask('POST', '/v1/init?minUptimeMs=0')) !== null;
   }
 

@@ -86,7 +86,7 @@ function backendOf(deployment: Deployment, settings: TestSettings): Backend<Cont
   return {
     members,
     pollIntervalMs: 50,
-    found: async () => (await members[0]?.found()) ?? false,
+    bootstrap: async () => (await members[0]?.bootstrap()) ?? false,
     setLinks: (hears) => network.shape(hears),
     async heal() {
       await settleAll([network.isolateClients([]), ...members.map((member) => member.resume())]);

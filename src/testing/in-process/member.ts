@@ -69,7 +69,7 @@ export class LocalMember implements Member {
     this.peerPort.forwardTo(() => node.peerAddress);
   }
 
-  async found(): Promise<void> {
+  async bootstrap(): Promise<void> {
     if (this.#node !== null) await bootstrapAndAwaitReady(this.#node);
   }
 

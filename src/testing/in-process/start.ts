@@ -58,8 +58,8 @@ class LocalBackend implements Backend<LocalMember> {
     this.members = ids.map((id) => new LocalMember(id, (member) => this.#settingsOf(member)));
   }
 
-  async found(): Promise<boolean> {
-    await this.members[0]?.found();
+  async bootstrap(): Promise<boolean> {
+    await this.members[0]?.bootstrap();
     return true;
   }
 

@@ -57,7 +57,7 @@ export class AccessRun extends OperatorScenario implements AccessClientDeps {
   }
 
   protected override async play(): Promise<void> {
-    await this.found();
+    await this.bootstrap();
     for (const client of this.#clients) client.run().catch(this.kernel.fail);
     await this.#addUsers();
     this.#changeRules().catch(this.kernel.fail);

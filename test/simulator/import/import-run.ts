@@ -50,7 +50,7 @@ export class ImportRun extends OperatorScenario {
   }
 
   protected override async play(): Promise<void> {
-    await this.found();
+    await this.bootstrap();
     this.#read().catch(this.kernel.fail);
     await Promise.all([this.#injectFaults(), this.#importUntilFinished()]);
     this.#invariants.checkFinished(this.#source);

@@ -40,7 +40,7 @@ export abstract class OperatorScenario extends ScenarioRun {
     this.situations.set(situation, (this.situations.get(situation) ?? 0) + 1);
   }
 
-  protected async found(members = this.nodes): Promise<void> {
+  protected async bootstrap(members = this.nodes): Promise<void> {
     for (const node of members) node.start();
     members[0]?.init({ minUptimeMs: 0 });
     await this.settle(members);

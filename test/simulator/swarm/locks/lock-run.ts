@@ -62,7 +62,7 @@ export class LockRun extends OperatorScenario {
   }
 
   protected override async play(): Promise<void> {
-    await this.found();
+    await this.bootstrap();
     const observer = this.#connect('observer', true);
     const clients = HOSTS.flatMap((host, at) => {
       const hasSession = at > 0;

@@ -81,7 +81,7 @@ export class OrderRun extends OperatorScenario {
   }
 
   protected override async play(): Promise<void> {
-    await this.found();
+    await this.bootstrap();
     await this.#enableAccessRules();
     const clients = HOSTS.map((host) => this.#connect(host));
     for (let count = 0; count < FAULT_COUNT; count += 1) {

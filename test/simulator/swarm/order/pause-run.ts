@@ -78,7 +78,7 @@ export class PauseRun extends OperatorScenario {
   }
 
   protected override async play(): Promise<void> {
-    await this.found();
+    await this.bootstrap();
     const clients = Array.from({ length: CLIENT_COUNT }, (_, i) => this.#connect(`c${i + 1}`));
     await Promise.all(clients.map((client) => this.#keepPausing(client)));
     await this.settle();

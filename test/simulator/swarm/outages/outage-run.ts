@@ -89,7 +89,7 @@ export class OutageRun extends OperatorScenario {
   }
 
   protected override async play(): Promise<void> {
-    await this.found();
+    await this.bootstrap();
     await this.until(() => this.#versions.level >= FEATURE_LEVELS.max);
     // Until an entry has told the time of day, a job with `runAt` is delayed by the clock of its producer.
     await this.#db.put('first', '');

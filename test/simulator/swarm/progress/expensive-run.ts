@@ -53,7 +53,7 @@ export class ExpensiveRun extends ProgressScenario {
   }
 
   protected override async play(): Promise<void> {
-    await this.found();
+    await this.bootstrap();
     await this.#fillRange();
     this.startChecks();
     const { draws } = this;

@@ -64,7 +64,7 @@ export class FleetRun extends ProgressScenario {
   }
 
   protected override async play(): Promise<void> {
-    await this.found();
+    await this.bootstrap();
     const { clientCount, idleSessionCount } = this.draws.pick(FLEETS);
     await this.#openIdleSessions(idleSessionCount);
     this.startChecks(this.#registerFleet(clientCount));

@@ -77,7 +77,7 @@ export class MinorityRun extends ProgressScenario {
 
   protected override async play(): Promise<void> {
     const { draws, kernel } = this;
-    await this.found(this.#voters);
+    await this.bootstrap(this.#voters);
     const graceEndsAtMs = kernel.now() + ELECTION_GRACE_MS;
     const leader = this.nodes.find(({ isLeader }) => isLeader);
     invariant(leader !== undefined, 'the cluster must have a leader');

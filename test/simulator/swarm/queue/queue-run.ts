@@ -109,7 +109,7 @@ export class QueueRun extends OperatorScenario {
   }
 
   protected override async play(): Promise<void> {
-    await this.found();
+    await this.bootstrap();
     for (let left = WORKERS; left > 0; left -= 1) this.#startWorker();
     await Promise.all([this.#injectFaults(), this.#produce()]);
     await this.settle();

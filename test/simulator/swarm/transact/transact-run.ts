@@ -51,7 +51,7 @@ export class TransactRun extends OperatorScenario {
   }
 
   protected override async play(): Promise<void> {
-    await this.found();
+    await this.bootstrap();
     const seeds = this.nodes.map(({ settings }) => formatEndpoint(settings.clientListen));
     const clients = HOSTS.flatMap((host) => {
       const draws = this.random.stream(host);
