@@ -138,11 +138,11 @@ describe('--diff', () => {
     ]);
   });
 
-  test('shortens long values to their first difference, except in JSON', async () => {
+  test('shortens long values to their differences, except in JSON', async () => {
     const [oldValue, newValue] = ['OLD', 'NEW'].map((word) => 'x'.repeat(9_000) + word + 'y'.repeat(9_000));
     await db.put('app/A', oldValue ?? '');
     const { out } = await importFile('a.env', `A=${newValue}`, DIFF);
-    expect(out).toMatch(/^change\tapp\/A\t…x+OLDy+…y+"\t…x+NEWy+…y+"\n$/u);
+    expect(out).toMatch(/^change\tapp\/A\t…x+OLDy+…\t…x+NEWy+…\n$/u);
     expect(out.length).toBeLessThan(2_100);
     const json = await importFile('a.env', `A=${newValue}`, `${DIFF} -o json`);
     expect(JSON.parse(json.out)).toEqual({ action: 'change', key: 'app/A', oldValue, newValue });

@@ -112,7 +112,7 @@ function flagsFor(format: KeyFileFormat, { depth, documents, literal, ...shared 
   return {
     ...shared,
     ...((format === 'json' || format === 'yaml') && depth !== undefined && { depth }),
-    ...(format === 'yaml' && documents !== undefined && { documents }),
+    ...(format === 'yaml' && documents !== undefined && { documents, isInDirectory: true }),
     ...(format === 'env' && literal !== undefined && { literal }),
   };
 }
@@ -129,7 +129,7 @@ async function readKeys(
   if (parsed.export !== undefined || typeof entries === 'function') {
     throw invalidArgumentError(
       `${file} is an export, whose keys already have their prefix`,
-      'import it separately',
+      'import it separately, or if it is a plain document, put a line break after its first {',
     );
   }
   if (entries.length === 0) {

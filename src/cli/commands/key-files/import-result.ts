@@ -98,9 +98,12 @@ async function printResult({ out }: CommandContext, result: ImportResult, flags:
     deleted: result.deleted.length,
   };
   const imported = counts.added + counts.changed + unchanged;
+  // An undo subtracts 1 from the revision, and would then revert the write of another import.
+  const written =
+    counts.added + counts.changed + counts.deleted === 0 ? 'nothing written; still revision' : 'revision';
   const sentence =
     `imported ${imported} ${imported === 1 ? 'key' : 'keys'}: ${counts.added} added, ${counts.changed} changed, ${unchanged} unchanged` +
-    `${describeSkipped(result, flags)}${flags.prune === true ? `; ${counts.deleted} deleted` : ''} (revision ${revision})`;
+    `${describeSkipped(result, flags)}${flags.prune === true ? `; ${counts.deleted} deleted` : ''} (${written} ${revision})`;
   await out.printSummary({
     json: { imported, skipped, ...counts, unchanged, revision },
     raw: String(imported),

@@ -21,7 +21,7 @@ import type { ImportFlags } from './import-flags.ts';
 const ENTRY_ERRORS = new Set(['DUPLICATE_KEY', 'KEY_TOO_LARGE', 'VALUE_TOO_LARGE']);
 
 /** How many entries are imported, and how many are skipped for each reason. */
-const NO_COUNTS = { selected: 0, outside: 0, coordination: 0, expired: 0, ownTtl: 0 };
+const NO_COUNTS = { selected: 0, outside: 0, coordination: 0, expired: 0, ownTtl: 0, leased: 0 };
 
 /** Where and when the import runs. */
 interface Target {
@@ -136,7 +136,11 @@ export class Selection {
   }
 
   /** Returns the TTL with which to write an entry, or the reason to skip it. */
-  #ttlOf({ ttlMs, header }: FileEntry, { timeMs }: Target): number | undefined | 'expired' | 'ownTtl' {
+  #ttlOf(
+    { ttlMs, header, hasLease }: FileEntry,
+    { timeMs }: Target,
+  ): number | undefined | 'expired' | 'ownTtl' | 'leased' {
+    if (hasLease === true) return 'leased';
     if (ttlMs === undefined) return undefined;
     // This is an undo. The cluster may since have renewed or deleted the key, as a logout deletes a session.
     if (this.#flags.prune === true && this.#isOwn(header)) return 'ownTtl';
@@ -153,11 +157,13 @@ export class Selection {
 
   #check({ hasForeignKeys }: { readonly hasForeignKeys: boolean }): void {
     const { prune = false, allowEmpty = false } = this.#flags;
-    const { selected, outside, coordination, expired, ownTtl } = this.#counts;
-    const skipped = coordination + expired + ownTtl;
+    const { selected, outside, coordination, expired, ownTtl, leased } = this.#counts;
+    const skipped = coordination + expired + ownTtl + leased;
     const scope = this.#file.export;
     const isUndo = scope?.headers?.some((each) => this.#isOwn(each) && each.prefix === this.#prefix) === true;
-    const mayEmpty = prune && (allowEmpty || (isUndo && !hasForeignKeys));
+    // An export of etcd with keys may have needed the flag for its empty values.
+    const isAllowed = allowEmpty && scope?.lacksValues !== true;
+    const mayEmpty = prune && (isAllowed || (isUndo && !hasForeignKeys));
     const prefix = shellQuote(this.#prefix);
     if (selected + skipped === 0 && outside > 0 && !mayEmpty) {
       throw invalidArgumentError(

@@ -17,7 +17,7 @@ export interface DiffValue {
   readonly expires: boolean;
 }
 
-/** How many characters of a shortened value precede its first difference. */
+/** How many characters of a shortened value surround its differences. */
 const CONTEXT_LENGTH = 40;
 
 /** People review a plan in the log of a pipeline, so its raw form is escaped and shortened too. */
@@ -50,12 +50,20 @@ function formatValue(value: DiffValue | undefined): string {
   return value.expires ? `${shown} (expires)` : shown;
 }
 
-/** A long text loses its middle, which may be all that differs. So it first loses the common beginning. */
+/** A long text loses its middle, which may be all that differs. So it first loses the common beginning and end. */
 function shortenToDifference(before: string, after: string): readonly string[] {
   const texts = [before, after];
   if (texts.every((text) => printableMessage(text) === text)) return texts;
-  let common = 0;
-  while (common < before.length && before[common] === after[common]) common += 1;
-  const start = common - CONTEXT_LENGTH;
-  return texts.map((text) => printableMessage(start > 0 ? `…${text.slice(start).toWellFormed()}` : text));
+  const shortest = Math.min(before.length, after.length);
+  let head = 0;
+  while (head < shortest && before[head] === after[head]) head += 1;
+  let tail = 0;
+  while (head + tail < shortest && before.at(-1 - tail) === after.at(-1 - tail)) tail += 1;
+  const start = Math.max(0, head - CONTEXT_LENGTH);
+  const dropped = Math.max(0, tail - CONTEXT_LENGTH);
+  return texts.map((text) => {
+    const part = `${start > 0 ? '…' : ''}${text.slice(start, text.length - dropped).toWellFormed()}${dropped > 0 ? '…' : ''}`;
+    const shown = printableMessage(part);
+    return shown === part ? shown : `${shown} (differences may be hidden; use -o json)`;
+  });
 }

@@ -162,6 +162,8 @@ function toEntry({ cells, sources, line }: Row, { delimiter, columns, isPadded }
       `put a value that contains ${shown} in quotes`,
     );
   }
+  // As in `<a href="1,2">`, the quotes do not protect the delimiter, so the rest would go to another column.
+  if (sources.filter((source) => source.split('"').length % 2 === 0).length > 1) throw quoteError(line);
   const endsWithSpace = (column: string): boolean => {
     const source = sources[columns.indexOf(column)]?.trimStart() ?? '';
     return !source.startsWith('"') && source !== source.trimEnd();

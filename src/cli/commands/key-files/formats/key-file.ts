@@ -10,6 +10,8 @@ export interface FormatFlags {
   readonly depth?: number;
   /** The YAML documents to merge, numbered from 1. */
   readonly documents?: readonly number[];
+  /** Whether the file is one of a directory, in which `documents` applies only to files with several. */
+  readonly isInDirectory?: boolean;
   readonly literal?: boolean;
   readonly allowEmpty?: boolean;
   readonly prune?: boolean;
@@ -20,6 +22,8 @@ export interface FileEntry {
   readonly value: string | Uint8Array;
   /** The time that the key had left when the file was written; 0 if it had expired. */
   readonly ttlMs?: number | undefined;
+  /** Whether the key has a lease in an export of etcd, so that it is neither written nor pruned. */
+  readonly hasLease?: boolean;
   /** The header of the Quorate export that contains the entry. */
   readonly header?: ExportHeader | undefined;
   /** Missing if the format has no line for each key. */
@@ -43,6 +47,8 @@ export interface ExportScope {
   readonly prefixes: ReadonlySet<string>;
   /** Whether the export says that it lacks some of the keys that were asked for. */
   readonly isPartial: boolean;
+  /** Whether an export of etcd has keys, but no values. */
+  readonly lacksValues?: boolean;
   /** The header of each Quorate export in the file. Complete once all entries have been read. */
   readonly headers?: readonly ExportHeader[];
 }

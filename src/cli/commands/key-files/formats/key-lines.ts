@@ -11,6 +11,7 @@
  * fields of a header that it does not know.
  */
 import { createReadStream } from 'node:fs';
+import { stat } from 'node:fs/promises';
 
 import { rejectWrongFileKind } from '../../../../input/file-kinds.ts';
 import { JsonError, parseJsonKeepingNumbers } from '../../../../input/strict-json.ts';
@@ -107,6 +108,8 @@ export async function* readKeyLines(
 ): AsyncGenerator<FileEntry> {
   const head = await readFileHeader(file);
   const encoding = encodingOf(head);
+  // The lines of `scan -o json` have no header, so the time of their file tells their age.
+  const scanned = { prefix: undefined, clusterId: undefined, timeMs: Math.floor((await stat(file)).mtimeMs) };
   let isEmpty = true;
   /** Set from a header to its end marker. */
   let header: ExportHeader | undefined;
@@ -127,7 +130,7 @@ export async function* readKeyLines(
         if (header === undefined) throw new Error('end marker without an export header');
         header = undefined;
       } else {
-        const entry = toEntry(fields, number, header);
+        const entry = toEntry(fields, number, header ?? ('createRevision' in fields ? scanned : undefined));
         isEmpty = false;
         yield entry;
       }

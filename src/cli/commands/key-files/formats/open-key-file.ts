@@ -122,7 +122,7 @@ async function loadReader(
       return (text) => readEtcdExport(parseJson(text), flags);
     case 'yaml': {
       const { parseYaml } = await import('./yaml.ts');
-      return (text) => readDocuments(parseYaml(text, flags.documents), text, 'yaml', flags);
+      return (text) => readDocuments(parseYaml(text, flags), text, 'yaml', flags);
     }
     case 'env': {
       const { readEnv } = await import('./env.ts');

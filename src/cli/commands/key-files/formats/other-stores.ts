@@ -65,7 +65,8 @@ export function readEtcdExport(tree: unknown, { allowEmpty = false }: FormatFlag
   ) {
     throw invalidArgumentError('expected the output of etcdctl get --prefix -w json');
   }
-  if (!allowEmpty && kvs.length > 0 && kvs.every((kv) => !('value' in kv))) {
+  const lacksValues = kvs.length > 0 && kvs.every((kv) => !('value' in kv));
+  if (lacksValues && !allowEmpty) {
     throw invalidArgumentError(
       'the file has keys but no values',
       'run etcdctl get without --keys-only, or if all values are empty, add --allow-empty',
@@ -76,8 +77,9 @@ export function readEtcdExport(tree: unknown, { allowEmpty = false }: FormatFlag
   for (const [at, kv] of kvs.entries()) {
     const key = decodeBase64(kv['key'], `the key of item ${at + 1}`);
     const value = decodeBase64(kv['value'] ?? '', `the value of item ${at + 1}`);
-    if (toValueText(kv['lease'] ?? '0') === '0') entries.push({ key, value });
-    else leased.push(bytesToPrintableText(key));
+    const hasLease = toValueText(kv['lease'] ?? '0') !== '0';
+    entries.push({ key, value, hasLease });
+    if (hasLease) leased.push(bytesToPrintableText(key));
   }
   const isPartial = more !== false || Number(toValueText(count)) > kvs.length;
   const notices = [
@@ -86,7 +88,7 @@ export function readEtcdExport(tree: unknown, { allowEmpty = false }: FormatFlag
       ? [`warning: the file has only ${kvs.length} of the ${toValueText(count)} keys in its range`]
       : []),
   ];
-  return { entries, notices, export: { prefixes: new Set(), isPartial } };
+  return { entries, notices, export: { prefixes: new Set(), isPartial, lacksValues } };
 }
 
 function hasOnly(fields: Fields, names: readonly string[]): boolean {

@@ -16,7 +16,7 @@ import {
 } from 'js-yaml';
 
 import { invalidArgumentError, type QuorateError } from '../../../../wire/errors.ts';
-import { lineError } from './key-file.ts';
+import { type FormatFlags, lineError } from './key-file.ts';
 import { PlacedScalar } from './tree.ts';
 import { readPlainScalar } from './yaml-scalars.ts';
 
@@ -61,13 +61,15 @@ const listTag = defineSequenceTag<unknown[]>('tag:yaml.org,2002:seq', {
 });
 
 /**
- * Returns the documents with these `numbers`, or else the only one that is not empty. An empty document is an
+ * Returns the documents that the flags select, or else the only one that is not empty. An empty document is an
  * object without fields.
  */
-export function parseYaml(text: string, numbers: readonly number[] | undefined): readonly unknown[] {
+export function parseYaml(text: string, flags: FormatFlags): readonly unknown[] {
   try {
     const documents = splitDocuments(parseEvents(text, {}));
-    return (numbers ?? findOnlyDocument(text, documents)).map((number) => {
+    const filled = findFilledDocuments(text, documents);
+    const selected = flags.isInDirectory === true && filled.length <= 1 ? undefined : flags.documents;
+    return (selected ?? selectOnlyDocument(text, filled)).map((number) => {
       const events = documents[number - 1];
       if (events !== undefined) return construct(text, events) ?? {};
       throw invalidArgumentError(`the file has no document ${number}; it has ${documents.length}`);
@@ -87,14 +89,22 @@ function splitDocuments(events: readonly Event[]): readonly Event[][] {
   return documents;
 }
 
-/** Returns the number of the document that is not empty; none if all are. */
-function findOnlyDocument(text: string, documents: readonly Event[][]): readonly number[] {
-  const filled = documents
+interface FilledDocument {
+  readonly number: number;
+  readonly start: number;
+}
+
+function findFilledDocuments(text: string, documents: readonly Event[][]): readonly FilledDocument[] {
+  return documents
     .map(([, root], at) => ({
       number: at + 1,
       start: root === undefined || isNull(text, root) ? ABSENT : startOf(root),
     }))
     .filter(({ start }) => start !== ABSENT);
+}
+
+/** Returns the number of the document that is not empty; none if all are. */
+function selectOnlyDocument(text: string, filled: readonly FilledDocument[]): readonly number[] {
   const numbers = filled.map(({ number }) => number);
   if (filled.length <= 1) return numbers;
   const listed = filled
