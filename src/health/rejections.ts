@@ -26,7 +26,7 @@ function checkTooOld({ report }: HealthCheckInput): readonly Finding[] {
     return levels.some((level) => version.localeCompare(level, 'en', { numeric: true }) < 0) ? id : [];
   });
   if (nodes.length === 0) return [];
-  const what = `a development build is running on ${nodes.join(', ')}, and cannot connect to the upgraded nodes: stop it, and start the new version. See docs/operate/upgrades.md#formats-8-and-9`;
+  const what = `a development build is running on ${nodes.join(', ')}, and cannot connect to the upgraded nodes: stop it, and start the new version. See docs/operate/development-builds.md#formats-8-and-9`;
   return [{ cause: 'node-isolated', nodes, what, command: null }];
 }
 

@@ -3,7 +3,7 @@
  * the commit that reads them.
  */
 
-const STEPS = 'docs/operate/upgrades.md#formats-1-4-and-5';
+const STEPS = 'docs/operate/development-builds.md#formats-1-4-and-5';
 const EXPORT = 'quorate export keys.jsonl';
 /** For a commit that has no `export`. An import rejects the keys with a lease. */
 const SCAN = `(umask 077; quorate scan -o json >all.jsonl && grep '"lease":"0"}$' all.jsonl >keys.jsonl)`;

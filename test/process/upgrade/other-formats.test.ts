@@ -119,9 +119,11 @@ async function hintsOf(commands: readonly Command[]): Promise<string[]> {
   return hints;
 }
 
-const STEPS = codeBelow(['docs/operate/upgrades.md'], 'Formats 1, 4 and 5', 'sh').map((code) => code.trim());
+const STEPS = codeBelow(['docs/operate/development-builds.md'], 'Formats 1, 4 and 5', 'sh').map((code) =>
+  code.trim(),
+);
 const [, , EXPORT = '', SCAN = '', IMPORT = ''] = STEPS;
-const THEN_IMPORT = `then run ${IMPORT} on a new cluster. Nothing was changed. See docs/operate/upgrades.md#formats-1-4-and-5`;
+const THEN_IMPORT = `then run ${IMPORT} on a new cluster. Nothing was changed. See docs/operate/development-builds.md#formats-1-4-and-5`;
 const OLD_COMMAND = 'node "$old"';
 
 test.each([

@@ -22,7 +22,9 @@ import { IMITATED, NOT_RUN } from './programs.ts';
 import { Site } from './site.ts';
 
 /** Every command that these pages name is in a block. */
-const RUNBOOKS = ['install', 'maintain', 'upgrades', 'troubleshoot'].map((name) => `docs/operate/${name}.md`);
+const RUNBOOKS = ['install', 'maintain', 'upgrades', 'development-builds', 'troubleshoot'].map(
+  (name) => `docs/operate/${name}.md`,
+);
 /** Every block of these pages is run. */
 const PAGES = [
   ...RUNBOOKS,
