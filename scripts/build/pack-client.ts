@@ -31,6 +31,7 @@ const GUIDES = [
   'locks',
   'leader-election',
   'queues',
+  'cron',
   'error-handling',
   'tracing',
   'redis',
