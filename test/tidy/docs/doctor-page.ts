@@ -53,7 +53,7 @@ and have none of those causes and no \`replication-lag\`.
 
 ## Schedules and access rules
 
-\`doctor\` also names the stored [schedules](../guide/queues.md#recurring-jobs-with-cron) and [permissions](../operate/security.md#permissions) that would be rejected as
+\`doctor\` also names the stored [schedules](../guide/cron.md) and [permissions](../operate/security.md#permissions) that would be rejected as
 new input, up to 100 of each. It needs the permission \`queue *\` for the schedules and \`all\` for the rules, and otherwise skips them. It reads for at most \`--timeout\`, and not at all
 while there is a critical problem. \`status\` and the console do not run this check.
 
