@@ -73,7 +73,8 @@ counts as busy: [the raw results](#raw-results) give this time for each workload
 For throughput, warm clusters take turns with one second of load each, so that a change in the host's speed affects all of them. A cluster is paused
 outside its turn, so its background work cannot slow down another.
 
-Both systems use their default settings. Quorate's election timeout is 300 ms and etcd's is 1,000 ms, so failover is also measured with etcd set to
+Both systems use their default settings. The minimum election timeout is 300 ms in Quorate and 1,000 ms in etcd, and the maximum is twice that.
+So failover is also measured with etcd set to
 Quorate's timeouts. Gets are linearizable, and values are 256 bytes long unless the row gives a size. The workloads start from different states:
 
 - **Gets and small puts** run one after another on a cluster with 100,000 keys, so the figures for their first seconds show how running nodes respond to a
