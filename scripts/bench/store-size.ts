@@ -1,7 +1,6 @@
 /**
  * Measures a large store on real nodes: loading, reads, a restart, a backup, its restore, and a node that
- * catches up. Needs Linux and a build. Each row is printed when it is known; docs/internals/bounds.md has the
- * results.
+ * catches up. Needs Linux and a build. Each row is printed when it is known.
  *
  *   node scripts/bench/store-size.ts [options]
  *

@@ -20,8 +20,8 @@ const GIB = 1_024 * MIB;
  *   budget                               40 MiB    64 MiB   576 MiB   1 GiB
  *
  * The first 896 MiB are set aside for overhead. In a 1 GiB container, a node that is busy with large values
- * uses up to 900 MiB besides the values, mostly memory that V8 and LevelDB have not released yet
- * (docs/internals/bounds.md). Values get half of the rest; the other half is for keys and the page cache.
+ * uses up to 900 MiB besides the values, mostly memory that V8 and LevelDB have not released yet.
+ * Values get half of the rest; the other half is for keys and the page cache.
  */
 export function memoryBudgetFor(memoryBytes: number): number {
   return Math.min(
