@@ -12,6 +12,9 @@
  *
  * When a period ends, all overdue leases expire at once. So it is measured in cluster time, which pauses
  * during an outage. Followers count reconnects too, so that a new leader continues the period of the old one.
+ *
+ * Pausing cluster time within a budget would not bound the delay, because each leader's budget would refill
+ * while the others lead.
  */
 import type { Millis } from '../../../base/clock.ts';
 
