@@ -115,7 +115,7 @@ jobs:
     timeout-minutes: 10
     permissions:
       contents: read
-      id-token: write # For trusted publishing and provenance. There is no npm token.
+      id-token: write # For trusted publishing and provenance. There is no npm token, because npm is ending direct publishing with tokens.
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v7

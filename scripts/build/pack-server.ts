@@ -3,6 +3,9 @@
  *
  * The archive has the files of the npm package and the production dependencies of the lockfile, with native
  * bindings for Linux on x64 and arm64. Packing needs GNU tar, which is `gtar` on systems other than Linux.
+ *
+ * Servers do not install the npm package, because npm needs a registry, resolves indirect dependencies anew
+ * on each host, and replaces the files of the running version.
  */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';

@@ -10,6 +10,9 @@
  *   the file is incomplete or corrupt             it starts with a checksum
  *
  * A command works without its cache, so no failure to read or write one is reported.
+ *
+ * A cache in the package would fit only one build of Node.js. A startup snapshot needs a flag of Node.js, and
+ * therefore a second process.
  */
 import { hash } from 'node:crypto';
 import fs from 'node:fs';

@@ -1,4 +1,9 @@
-/** Decides whether the cluster can do without some of its nodes (`quorate status --check --without`). */
+/**
+ * Decides whether the cluster can do without some of its nodes (`quorate status --check --without`).
+ *
+ * Their own health is ignored, because a broken node must not block its replacement. The check reserves
+ * nothing, so two operators can still stop two nodes.
+ */
 
 import { isConnectedTo } from '../admin/status.ts';
 import { errorWithHint } from '../wire/errors.ts';

@@ -7,6 +7,8 @@
  * In between, the cluster rejects reads, watches, and writes of keys and leases. The importer draws a random
  * `id`. It needs no session: it may send each operation again until it has a response, and a late copy
  * changes nothing.
+ *
+ * Unlike a converted snapshot, these operations survive a failover and can follow a running source.
  */
 import { defineOp } from './spec.ts';
 

@@ -1,6 +1,11 @@
 /** The number and the seeds of random test cases. Runs are repeatable unless `QUORATE_SEED` changes. */
 
-/** `QUORATE_SEED`, which the nightly job sets to a new number. Null if the usual seeds are wanted. */
+/**
+ * `QUORATE_SEED`, which the nightly job sets to a new number. Null if the usual seeds are wanted.
+ *
+ * The seeds are fixed by default, because a test that fails only sometimes gets rerun instead of
+ * investigated.
+ */
 export const FRESH_SEED =
   process.env['QUORATE_SEED'] === undefined ? null : Number(process.env['QUORATE_SEED']);
 

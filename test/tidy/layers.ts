@@ -1,6 +1,8 @@
 /**
  * What each part of the code may import. layers.test.ts enforces it, and docs/internals/architecture.md
  * explains it.
+ *
+ * A lint rule would instead have to list all that each directory may not import, which takes 600 lines.
  */
 
 /** Each field is a list of words. A directory includes all that is below it. */

@@ -160,7 +160,7 @@ repository's registry. As in Docker, that is its first component if it contains 
 "{{ $repository }}:{{ (last .).tag | toJson | trimAll "\"" }}"
 {{- end }}
 
-{{/* The fields that all containers share. */}}
+{{/* The fields that all containers share. The tag of the running image is not looked up, because `helm template` cannot do that. */}}
 {{- define "quorate.container" -}}
 {{- $_ := required "image.repository is required: build cluster/Dockerfile and push it to your registry" .Values.image.repository -}}
 {{- $_ := required (printf "image.tag is required: set the version that the cluster runs, or %s for a new cluster" .Chart.AppVersion) .Values.image.tag -}}

@@ -74,6 +74,7 @@ spec:
         # Keeps serving while the clients of the previously restarted node reconnect, or they could lose their locks.
         # SIGTERM then transfers leadership. minReadySeconds would not delay a drain, and the sleep action needs
         # Kubernetes 1.30. NODE_OPTIONS is cleared because an injected agent could fail the hook, or keep it running.
+        # A deleted pod still passes `status --check` while this hook runs.
         preStop:
           exec: { command: [/usr/bin/env, NODE_OPTIONS=, node, -e, "setTimeout(() => {}, 20_000)"] }
       resources: {{ toJson .Values.resources }}

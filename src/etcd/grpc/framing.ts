@@ -1,6 +1,9 @@
 /**
  * gRPC message framing. Each message in an HTTP/2 stream is prefixed by a compression flag and a four-byte
  * length.
+ *
+ * Compressed messages are rejected, because a limit on their decompressed size would not limit the work:
+ * 1.5 MB of empty deflate blocks take 470 ms. In the thread pool, that would delay the log's writes.
  */
 import type { Readable } from 'node:stream';
 

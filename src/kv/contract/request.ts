@@ -43,7 +43,12 @@ export interface CommittedBatch {
   readonly requests: readonly CommittedRequest[];
 }
 
-/** What the leader knew of real time when it stamped an entry (tables/deadline-clocks.ts). */
+/**
+ * What the leader knew of real time when it stamped an entry (tables/deadline-clocks.ts).
+ *
+ * From feature level 0.4 on, every entry carries these 20 bytes. A separate entry after an outage could be
+ * overtaken by a client's write, whose TTL would then be shortened by an outage that preceded it.
+ */
 export interface RealTime {
   /** A lower bound on how long cluster time has paused since the previous command; null if not measured. */
   readonly pausedMs: number | null;

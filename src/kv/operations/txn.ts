@@ -128,6 +128,9 @@ function* runTxn(view: ReadView, txn: TxnOperation, executor: StepExecutor): Gen
  *
  * The byte limit allows millions of small keys, so keys are limited too if the next read `mayVisitMany`
  * without returning them. The size of the response limits those that are returned.
+ *
+ * Only visited keys count, not the size of a range, because etcd clients test whether a prefix is empty with
+ * a comparison that its first key decides.
  */
 function checkReadLimits(
   { view: { meter, limits }, executor, before }: TxnContext,

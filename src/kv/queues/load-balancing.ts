@@ -4,6 +4,8 @@
  *
  * Two rules are needed. A single job wakes the longest idle worker. A burst wakes all workers, so each may claim
  * only its share, or the first to respond would fill all of its slots.
+ *
+ * The workers of a large queue are sampled, because an index by idle time would add two writes to each job.
  */
 import { MAX_JOBS_PER_TAKE, WORKER_SAMPLE_SIZE } from '../../ops/queues.ts';
 import type { QueueWorkers, Taker } from '../contract/rules.ts';

@@ -48,6 +48,9 @@ export interface MemoryOptions {
    * Returns the time in milliseconds, with fractions, to measure reads of `spill.cold`. They cannot be
    * estimated: a read takes microseconds from the page cache, and milliseconds from a network volume. Omit it
    * for a state machine that serves no clients.
+   *
+   * The time decides only when a read yields, and how scans and watch events are divided into pages.
+   * Replicated results must not depend on it.
    */
   readonly preciseNow?: (() => number) | undefined;
 }

@@ -8,7 +8,8 @@
  *   tokens      are rejected up to that revision (fence.ts): the old cluster may have replaced any of them.
  *   ids         of leases and sessions get an offset that is derived from the new cluster id.
  *   leases      get their full TTL once more, and cannot be renewed. So an old lock key keeps the next holder
- *               waiting until its owner must have noticed the loss, and then disappears.
+ *               waiting until its owner must have noticed the loss, and then disappears. A renewal could
+ *               revive a holder that the old cluster has replaced.
  *   time        advances by the age of the backup, or by the outage in a recovery. Expired keys are deleted immediately.
  *               If TTLs are preserved, each `runAt` becomes the delay that it had left.
  *   history     is compacted, because the changes made after the backup are missing.

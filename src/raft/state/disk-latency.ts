@@ -16,6 +16,8 @@ const STALL_ELECTION_TIMEOUTS = 3;
 /**
  * A write is slow if it takes more than `SLOW_FACTOR` times the write latency of a quorum, and also more than
  * `SLOW_HEARTBEATS` heartbeat intervals.
+ *
+ * A fixed threshold would move leadership back and forth when all disks are slow.
  */
 const SLOW_FACTOR = 3;
 const SLOW_HEARTBEATS = 2;

@@ -3,6 +3,8 @@
  * `node`. A request travels over an open peer connection, in the client's name, and is never passed on again.
  * Unlike `LeaderRequests` it needs neither a leader nor a runtime, because reports matter most when those are
  * missing.
+ *
+ * An HTTP proxy between the client ports would let a client make a node dial an address.
  */
 
 import type { Principal, SenderIdentity } from '../../kv/contract/principal.ts';

@@ -2,6 +2,9 @@
  * Reads MessagePack from untrusted senders. A five-byte list header can announce 4 billion elements, and
  * nested headers multiply that. So each announced length is checked against the frame's limits before memory
  * is allocated. Maps, extension types and non-integer numbers are rejected.
+ *
+ * msgpackr, which writes the frames, has no such limits: one malicious frame of 8 MiB costs it 2.7 s and
+ * 458 MiB. A check before it would be nearly as long as this reader.
  */
 import { readUtf8 } from '../bytes/utf8.ts';
 import type { WireValue } from './wire-value.ts';

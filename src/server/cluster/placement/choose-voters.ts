@@ -9,6 +9,9 @@
  * 3. With a placement, each zone is filled in the order of `VOTER_RANKS`. A voter that loses its place
  *    becomes a replica.
  * 4. While that is impossible, ready replicas take the votes of absent voters of their own zones.
+ *
+ * No rule lowers the number of voters that a placement asks for. Consul's autopilot removes dead voters,
+ * which has cost its users their quorum.
  */
 import type { Membership } from '../../../raft/contract/membership.ts';
 import type { MemberId } from '../../../raft/contract/types.ts';

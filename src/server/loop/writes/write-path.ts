@@ -200,6 +200,8 @@ export class WritePath {
    * and this node learns that only after it has read all earlier messages. A write that it forwarded before
    * then would fail with an unknown outcome. Further pauses do not extend the wait, or they could starve
    * the writes.
+   *
+   * The node keeps its connections, because they are still open if all nodes were paused together.
    */
   onPaused(now: Millis): void {
     const { heartbeatMs } = this.#options;
