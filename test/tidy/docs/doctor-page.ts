@@ -37,7 +37,7 @@ warning   n3 is not reachable: failed to connect to 10.0.0.3:7400 (ECONNREFUSED)
 \`\`\`
 
 A command on a line of its own is safe to paste: it needs no editing and destroys nothing. It repeats your \`--context\`, \`--endpoints\` and
-\`--tls\`, but no token or password. Whatever starts, stops or deletes something is said in words, because \`doctor\` cannot know
+\`--tls\`, but no token or password. Whatever starts, stops or deletes something is described instead of printed as a command, because \`doctor\` cannot know
 whether systemd, a container or a shell runs a node. It reports permanent quorum loss only if too many voters report that they
 have no usable data. An unresponsive node may still have its data.
 
@@ -76,7 +76,7 @@ each snapshot; the hourly check of the disk reads the rest.
 
 Repeated crashes, elections, pauses, broken connections and slow commits are reported for 15 minutes, with the time since the last one. Slow
 means ${INCIDENT_THRESHOLD_MS} ms or more. These findings never fail \`status --check\`. Crashes, restarts and elections are stored; a node forgets the others
-when it restarts. A drill counts like the fault that it makes.
+when it restarts. A drill counts like the fault that it injects.
 
 \`node-wiped\` is reported for 24 hours, or until all peers that saw the node rejoin have restarted.
 

@@ -19,12 +19,12 @@ export function errorsPage(): string {
 const ABOUT = `# Error codes
 
 Every error of Quorate has one of these codes, in the SDK (\`QuorateError\`), the CLI, over HTTP and in the protocol. Codes
-are stable. Messages may change, so programs should not compare them.
+are stable. Messages may change, so applications should not compare them.
 
 - **retryable**: the same call may succeed later, or on another node.
 - **outcome**: what is known about the effect of a write. \`not-applied\`: it has not taken effect and never will.
   \`applied\`: the write took effect. \`unknown\`: it may have taken effect, or still may. The table has the default for each
-  code. Programs should use \`error.outcome\`, which can differ: after a broken connection it is \`unknown\`.
+  code. Applications should use \`error.outcome\`, which can differ: after a broken connection it is \`unknown\`.
 `;
 
 const DETAILS = `## Details
