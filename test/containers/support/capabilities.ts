@@ -16,9 +16,7 @@ export function containerCapabilities(machine: Capability, fillDisk: Capability 
     flap: SUPPORTED,
     lose: SUPPORTED,
     throttle: SUPPORTED,
-    delay: unsupported(
-      'no netem: many kernels are built without it; processes behind link proxies have delays',
-    ),
+    delay: unsupported('needs netem, which many kernels lack'),
     halfOpen: SUPPORTED,
     cut: SUPPORTED,
     loseResponses: SUPPORTED,

@@ -74,11 +74,11 @@ export type Row =
   | ScenarioRow
   | { readonly type: 'waits'; readonly row: number; readonly name: string; readonly waitsFor: string };
 
-const LATE = 'a packet filter cannot delay frames';
-const PEER_PORTS = 'the test cannot reach the peer ports';
-const BESIDE = 'each container runs only one node';
-const MEMORY = "the test cannot access a node's memory";
-const OWN_FILES = "the test cannot access a node's files";
+const LATE = 'packet filters cannot delay data';
+const PEER_PORTS = 'needs peer port access';
+const BESIDE = 'needs custom node startup';
+const MEMORY = 'needs process access';
+const OWN_FILES = 'needs file access';
 
 export const ROWS: readonly Row[] = [
   both(followerKilled),
@@ -133,14 +133,22 @@ export const ROWS: readonly Row[] = [
   processes(wrongCluster, BESIDE),
   processes(settingMismatches, BESIDE),
   waits(49, 'a membership change during a partition', 'a scenario'),
-  waits(50, 'removing the leader, a dead node, all in turn', 'a scenario'),
+  waits(50, 'removing the leader, a failed member, or every member in turn', 'a scenario'),
   both(rollingRestart),
-  waits(52, 'mixed versions', 'a second released version'),
+  waits(
+    52,
+    'faults in a mixed-version cluster',
+    'a scenario; [the upgrade tests](../../test/process/upgrade/README.md) cover rolling upgrades and rollbacks under load',
+  ),
   processes(snapshotInterrupted, OWN_FILES),
   processes(compactionUnderReads, OWN_FILES),
   processes(stalledWatcher, MEMORY),
   processes(idleWatchers, MEMORY),
-  waits(57, 'five times the load, then back', 'a scenario; the benchmark O1 measures it'),
+  waits(
+    57,
+    'overload at five times capacity, then normal load',
+    'a scenario; `npm run bench` measures it as workload O1',
+  ),
   waits(58, 'a retry storm after an outage', 'a scenario'),
   both(overload),
   processes(malformedInput, PEER_PORTS),

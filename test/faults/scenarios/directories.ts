@@ -25,8 +25,8 @@ const load = { valueBytes: 8_000 };
 export const lyingDisk: Scenario = {
   ...usual,
   row: 36,
-  name: 'the disk of a follower says that it synced, and did not; then a power cut',
-  guarantee: 'no acknowledged write lost, and the follower fetches the missing ones',
+  name: "a follower's disk ignores fsync, then loses power",
+  guarantee: 'the follower fetches the lost entries from its peers',
   needs: ['lieAboutSync', 'powerCut', 'restart'],
   async run(context) {
     const [follower] = context.take((await context.roles()).followers, 1);
@@ -43,8 +43,8 @@ export const lyingDisk: Scenario = {
 export const tornWrite: Scenario = {
   ...usual,
   row: 37,
-  name: 'the last write of a killed follower is torn',
-  guarantee: 'it starts, and fetches the lost write from the others',
+  name: 'torn write: the last log record of a killed follower is incomplete',
+  guarantee: 'the follower restarts and fetches the lost entries',
   needs,
   run: (context) => corruptAndRestart(context, { corruption: tearLog }),
 };
@@ -52,8 +52,8 @@ export const tornWrite: Scenario = {
 export const corruptedLog: Scenario = {
   ...usual,
   row: 38,
-  name: 'a bit flips in the log of a follower',
-  guarantee: 'it detects the corruption, takes no part until it has recovered, and needs no operator',
+  name: "a bit flips in a follower's log",
+  guarantee: 'the follower detects the corruption at startup and repairs itself from its peers',
   needs,
   run: (context) => corruptAndRestart(context, { corruption: flipInLog, says: 'REPAIRING' }),
 };
@@ -61,8 +61,8 @@ export const corruptedLog: Scenario = {
 export const corruptedSnapshot: Scenario = {
   ...usual,
   row: 40,
-  name: 'a bit flips in the newest snapshot of a follower',
-  guarantee: 'it detects the corruption, and starts from another snapshot',
+  name: "a bit flips in a follower's newest snapshot",
+  guarantee: 'the follower detects the corruption and falls back to an older snapshot',
   needs,
   load,
   async run(context) {
@@ -78,9 +78,8 @@ export const corruptedSnapshot: Scenario = {
 export const corruptedVote: Scenario = {
   ...usual,
   row: 41,
-  name: 'a bit flips in the hard state of a follower',
-  guarantee:
-    'it never uses the record, and takes no part until the others no longer count its earlier votes and acknowledgements',
+  name: "a bit flips in a follower's stored term and vote",
+  guarantee: 'the follower detects the corruption at startup and rejoins automatically',
   needs,
   run: (context) => corruptAndRestart(context, { corruption: flipInVote, says: 'the hard state' }),
 };
@@ -88,8 +87,8 @@ export const corruptedVote: Scenario = {
 export const directoryDeleted: Scenario = {
   ...usual,
   row: 42,
-  name: 'the data directory of a follower is deleted, and the same id comes back',
-  guarantee: 'it rejoins with the same command',
+  name: "a follower's data directory is deleted",
+  guarantee: 'the follower rejoins when restarted with the same ID and flags',
   needs: ['wipe'],
   async run(context) {
     const cluster = processesOf(context);
@@ -106,8 +105,8 @@ export const directoryDeleted: Scenario = {
 export const olderCopy: Scenario = {
   ...usual,
   row: 43,
-  name: 'an older copy of its data directory is put back under a follower',
-  guarantee: 'the others detect that, and it fetches what it had acknowledged since',
+  name: "a follower's data directory is replaced with an older copy",
+  guarantee: 'its peers detect the rollback, and it fetches the lost entries',
   needs: ['stop', 'restart'],
   async run(context) {
     const cluster = processesOf(context);
@@ -132,8 +131,8 @@ export const olderCopy: Scenario = {
 export const snapshotInterrupted: Scenario = {
   ...usual,
   row: 53,
-  name: `a follower that makes snapshots all the time is killed ${INTERRUPTIONS} times`,
-  guarantee: 'each restart succeeds from a complete snapshot',
+  name: `a follower is killed ${INTERRUPTIONS} times while it takes frequent snapshots`,
+  guarantee: 'every restart succeeds',
   needs,
   load,
   async run(context) {
@@ -150,8 +149,8 @@ export const snapshotInterrupted: Scenario = {
 export const compactionUnderReads: Scenario = {
   ...usual,
   row: 54,
-  name: 'a follower compacts its log again and again while clients read from it',
-  guarantee: 'every read is correct, and no write takes longer than 600 ms',
+  name: 'a follower compacts its Raft log while serving reads',
+  guarantee: 'writes stall for at most 600 ms',
   needs,
   load,
   async run(context) {

@@ -20,8 +20,8 @@ const APART_MS = 50;
 
 export const overload: Scenario = {
   row: 59,
-  name: 'values, keys and pages beyond the limits, beside one hot key',
-  guarantee: 'rejected with an error code, and other requests take no longer than 600 ms',
+  name: 'a client puts keys and values of 2 MiB, above the size limits',
+  guarantee: 'these fail with KEY_TOO_LARGE or VALUE_TOO_LARGE; other writes stall for at most 600 ms',
   nodes: 3,
   needs: [],
   minOperations: 60,
@@ -46,8 +46,9 @@ export const overload: Scenario = {
 
 export const malformedInput: Scenario = {
   row: 60,
-  name: `nonsense on both ports of the leader: ${ATTACKS.length} kinds of it`,
-  guarantee: 'each ends only its own connection; no process ends, and none grows by more than 64 MiB',
+  name: `${ATTACKS.length} kinds of malformed HTTP and WebSocket input reach the leader's client and peer ports`,
+  guarantee:
+    "each such connection is rejected or closed; no node crashes; the leader's memory grows by at most 64 MiB",
   nodes: 3,
   needs: [],
   minOperations: 60,
@@ -84,8 +85,8 @@ export const malformedInput: Scenario = {
 
 export const combinedFaults: Scenario = {
   row: 62,
-  name: 'at once: a node killed, one paused, clocks jumping, links lossy, and a one-way cut',
-  guarantee: 'no write is lost and no read is stale; service within 30000 ms of the repair',
+  name: 'a killed follower, a paused leader, a clock jump, packet loss and a one-way partition overlap',
+  guarantee: 'every node serves requests within 30000 ms after the faults end',
   nodes: 5,
   needs: ['kill9', 'restart', 'pause', 'clockJump', 'lose', 'oneWay'],
   minOperations: 60,

@@ -20,12 +20,12 @@ const DRIFT_MS = 6_000;
  * each of up to 25 clients, and 2 s for the reconnect of the client that uses only the restarted node.
  */
 const GRACE_DELAY_MS = 25 * 60 + 2_000;
-const EXPIRY_GUARANTEE = `no lease expires early or more than ${MAX_LATENESS_MS} ms late, plus ${GRACE_DELAY_MS} ms for the grace period`;
+const EXPIRY_GUARANTEE = `leases expire on time, with ${GRACE_DELAY_MS} ms extra for the grace period`;
 
 export const clockDrifts: Scenario = {
   row: 27,
-  name: "the leader's clocks run at two thirds, then a follower's one and a half times as fast, monotonic ones too",
-  guarantee: 'no lease ends early; none is later than half its TTL and 2200 ms; no change of leader',
+  name: 'clock drift, including monotonic clocks: the leader runs 33 % slow, then a follower 50 % fast',
+  guarantee: 'leases expire on time, with half their TTL extra under the slow leader; no leader change',
   nodes: 3,
   needs: ['clockDrift'],
   minOperations: 100,
@@ -47,8 +47,8 @@ export const clockDrifts: Scenario = {
 
 export const leasesAcrossFailover: Scenario = {
   row: 29,
-  name: `kill -9 of the leader ${EPSILON_MS} ms before ${TOGETHER} leases end, ${KILLS} times, beside one that is kept alive`,
-  guarantee: `${EXPIRY_GUARANTEE}; the one that is kept alive keeps its key`,
+  name: `the leader is killed ${EPSILON_MS} ms before ${TOGETHER} leases expire, ${KILLS} times`,
+  guarantee: `${EXPIRY_GUARANTEE}; a lease with keep-alives survives`,
   nodes: 3,
   needs: ['kill9', 'restart'],
   minOperations: 100,
@@ -83,8 +83,8 @@ export const leasesAcrossFailover: Scenario = {
 export const leasesUnderAll: Scenario = {
   row: 64,
   // Guarantees: LEASE-1
-  name: 'leases while leaders are killed, stopped for 1500 ms, and moved by an hour, in turns',
-  guarantee: `${EXPIRY_GUARANTEE} and 1200 ms for each further failover`,
+  name: 'successive leaders are killed, paused for 1500 ms, or have their wall clock jump an hour',
+  guarantee: `${EXPIRY_GUARANTEE} and 1200 ms per additional failover`,
   nodes: 3,
   needs: ['kill9', 'restart', 'pause', 'resume', 'clockJump'],
   minOperations: 200,
@@ -133,8 +133,8 @@ const KEY_EVERY = 10;
 
 export const leasesTogether: Scenario = {
   row: 65,
-  name: `${CROWD} leases, each tenth with a key, that end in the same moment`,
-  guarantee: 'no write waits longer than 600 ms, and all expire within 2200 ms',
+  name: `${CROWD} leases, a tenth of them with a key, expire at once`,
+  guarantee: 'all are revoked within 2200 ms; writes stall for at most 600 ms',
   nodes: 3,
   needs: [],
   minOperations: 100,

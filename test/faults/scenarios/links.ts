@@ -17,8 +17,8 @@ const SILENCE_MS = 1_000;
 
 export const flapping: Scenario = {
   row: 21,
-  name: 'the link between leader and one follower flaps, 700 ms down and 700 ms up',
-  guarantee: 'at least 90 % of the seconds have acknowledged writes',
+  name: 'the link between the leader and one follower flaps: 700 ms down, 700 ms up',
+  guarantee: 'writes succeed in at least 90 % of all one-second intervals',
   nodes: 3,
   needs: ['flap'],
   minOperations: 120,
@@ -37,8 +37,8 @@ export const flapping: Scenario = {
 
 export const lossy: Scenario = {
   row: 22,
-  name: 'all links lose 20 % of their packets',
-  guarantee: 'no write is lost and no read is stale; at least 20 % of the throughput; at most one election',
+  name: '20 % packet loss between all nodes',
+  guarantee: 'throughput stays at 20 % of normal or more; at most one leader change',
   nodes: 3,
   needs: ['lose'],
   minOperations: 60,
@@ -63,9 +63,8 @@ export const lossy: Scenario = {
 
 export const slow: Scenario = {
   row: 23,
-  name: 'a round trip of 200 ± 100 ms',
-  guarantee:
-    'no write is lost and no read is stale; a write takes at most a few round trips; no election after the first seconds',
+  name: 'round-trip time of 200 ± 100 ms between all nodes',
+  guarantee: 'after the first second, median write latency is at most 1000 ms, with no leader change',
   nodes: 3,
   needs: ['delay'],
   minOperations: 30,
@@ -82,8 +81,8 @@ export const slow: Scenario = {
 
 export const narrow: Scenario = {
   row: 23,
-  name: '1 Mbit/s on all links',
-  guarantee: 'no write is lost and no read is stale; writes continue without an election',
+  name: 'bandwidth of 1 Mbit/s between all nodes, with 8 kB values',
+  guarantee: 'median write latency is at most 250 ms; no leader change',
   nodes: 3,
   needs: ['throttle'],
   // Enough bytes to make the links the bottleneck.
@@ -101,8 +100,8 @@ export const narrow: Scenario = {
 
 export const late: Scenario = {
   row: 24,
-  name: `frames of ${REPLAYS} given-up connections arrive late, after their successors`,
-  guarantee: 'nothing is applied twice or out of order, and late responses are ignored',
+  name: `delayed peer messages arrive after their connection has timed out, ${REPLAYS} times`,
+  guarantee: 'no write is applied twice or out of order',
   nodes: 3,
   needs: ['isolate'],
   minOperations: 80,
@@ -131,8 +130,8 @@ export const late: Scenario = {
 
 export const cutMidFrame: Scenario = {
   row: 25,
-  name: `connections reset inside a frame, ${CUTS} times`,
-  guarantee: 'nothing is applied partially, and each link is connected again within 600 ms',
+  name: `a connection between the leader and a follower is reset mid-message, ${CUTS} times`,
+  guarantee: 'no partial message is applied; the nodes reconnect within 600 ms of the last reset',
   nodes: 3,
   needs: ['throttle', 'cut'],
   minOperations: 60,
@@ -157,9 +156,8 @@ export const cutMidFrame: Scenario = {
 
 export const halfOpen: Scenario = {
   row: 25,
-  name: 'a half-open connection between leader and follower',
-  guarantee:
-    'both nodes close it after ten to twelve heartbeats, and are connected again within 600 ms of the repair',
+  name: 'a half-open connection between the leader and a follower silently drops all data',
+  guarantee: `the leader closes it within ${SILENCE_MS} ms; they reconnect within 600 ms after the link heals`,
   nodes: 3,
   needs: ['halfOpen'],
   minOperations: 60,

@@ -21,9 +21,9 @@ const CALL_TIMEOUT_MS = 3_000;
 
 export const holderPaused: Scenario = {
   row: 30,
-  name: 'the holder of a lock is stopped past its time, and then writes',
+  name: 'a lock holder is paused until its lease expires, then writes with its stale fencing token',
   guarantee:
-    'another client holds the lock at most 2200 ms after its TTL, and the store rejects the stale token',
+    'another client acquires the lock within 2200 ms after the TTL; the stale write fails with FENCED',
   nodes: 3,
   needs: [],
   minOperations: 60,

@@ -14,9 +14,8 @@ const EXIT_UNHEALTHY = 7;
 export const clocksJump: Scenario = {
   row: 26,
   // Guarantees: ENV-33
-  name: 'all wall clocks jump by an hour, forth and back, ten times a second',
-  guarantee:
-    'no effect at all: no change of leader, no write waits longer than 600 ms, no lease ends early or late',
+  name: "every 100 ms, one node's wall clock jumps an hour forward or back",
+  guarantee: 'leases expire on time; writes stall for at most 600 ms; no leader change',
   nodes: 3,
   needs: ['clockJump'],
   minOperations: 60,
@@ -40,8 +39,8 @@ export const clocksJump: Scenario = {
 
 export const suspended: Scenario = {
   row: 28,
-  name: 'the machine of the leader is suspended for 2000 ms and wakes an hour later by its wall clock',
-  guarantee: 'no stale read: reads confirm a quorum, and trust no clock; no lease ends early or late',
+  name: 'suspend and resume: the leader is paused for 2000 ms, and its wall clock jumps an hour forward',
+  guarantee: 'writes resume within 1800 ms; leases expire on time',
   nodes: 3,
   needs: ['pause', 'resume', 'clockJump'],
   minOperations: 60,
@@ -67,9 +66,9 @@ const MIB = 1_024 * 1_024;
 
 export const disksFill: Scenario = {
   row: 31,
-  name: 'the disks of all nodes fill up, one after the other, and then there is space again',
+  name: 'free disk space runs low on the leader, then on all nodes, and is then freed',
   guarantee:
-    'another leads for a leader that is short; before a disk is full, puts are rejected, deletes go on; puts are back within 10000 ms of space',
+    'leadership first moves to a node with space; then puts fail with NO_SPACE while deletes succeed; puts resume within 10000 ms of freeing space',
   nodes: 3,
   needs: ['fillDisk'],
   minOperations: 60,
@@ -113,8 +112,8 @@ function isPut({ operation }: Recorded): boolean {
 
 export const syncFails: Scenario = {
   row: 32,
-  name: "a sync of the leader's disk fails with EIO",
-  guarantee: 'the process ends with its exit code and syncs nothing again; served within 1800 ms',
+  name: 'fsync fails with EIO on the leader',
+  guarantee: `it exits with code ${EXIT_UNHEALTHY}; writes resume within 1800 ms`,
   nodes: 3,
   needs: ['failSync', 'restart'],
   minOperations: 60,
@@ -134,8 +133,8 @@ export const syncFails: Scenario = {
 
 export const syncStalls: Scenario = {
   row: 33,
-  name: 'a sync of the leader takes 3000 ms',
-  guarantee: 'no term has two leaders; another node leads and serves within 2400 ms',
+  name: 'every fsync on the leader is delayed by 3000 ms',
+  guarantee: 'a new leader accepts writes within 2400 ms',
   nodes: 3,
   needs: ['stallSync'],
   minOperations: 40,
@@ -157,8 +156,8 @@ export const syncStalls: Scenario = {
 
 export const slowFollower: Scenario = {
   row: 34,
-  name: 'every sync of one follower takes 100 ms longer',
-  guarantee: 'nobody waits for it: 99 of 100 writes take at most half as long again; no change of leader',
+  name: 'every fsync on one follower is delayed by 100 ms',
+  guarantee: 'p99 write latency rises by at most 50 %; no leader change',
   nodes: 3,
   needs: ['stallSync'],
   minOperations: 100,
@@ -190,8 +189,8 @@ function slowestWrites(recorded: readonly Recorded[], fromMs: number, toMs: numb
 
 export const powerCutAll: Scenario = {
   row: 35,
-  name: 'a power cut of all nodes: whatever was not synced is gone',
-  guarantee: 'no acknowledged write lost',
+  name: 'power loss on all nodes discards all unsynced data',
+  guarantee: 'no acknowledged write is lost; writes resume within 10000 ms',
   nodes: 3,
   needs: ['powerCut', 'restart'],
   minOperations: 40,
@@ -212,8 +211,8 @@ export const powerCutAll: Scenario = {
  */
 export const powerCutAfterFakeSyncs: Scenario = {
   ...powerCutAll,
-  name: 'the same on disks that only say that they synced',
-  guarantee: 'acknowledged writes are lost, and the audit says so',
+  name: 'power loss on all nodes, whose disks ignore fsync',
+  guarantee: 'acknowledged writes are lost, and the audit detects the loss',
   needs: ['lieAboutSync', 'powerCut', 'restart'],
   async run(context) {
     const { cluster } = context;

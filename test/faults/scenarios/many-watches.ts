@@ -34,9 +34,8 @@ const TOLD = 200;
 
 export const stalledWatcher: Scenario = {
   row: 55,
-  name: 'a client watches everything, with credit for all of it, and reads nothing',
-  guarantee:
-    'other watches receive events as fast as before, and the node needs no more memory than the others',
+  name: `a client opens ${DEAF_WATCHES} watches on all keys and never reads the events`,
+  guarantee: `p99 latency of other watches rises by at most 20 %; the node uses at most ${MAX_KEPT_MIB} MiB extra`,
   nodes: 3,
   needs: [],
   minOperations: 60,
@@ -86,8 +85,8 @@ export const stalledWatcher: Scenario = {
 
 export const idleWatchers: Scenario = {
   row: 56,
-  name: `${CONNECTIONS} idle connections with ${CONNECTIONS * WATCHES_EACH} watches on one node`,
-  guarantee: `at most ${MAX_KIB_EACH} KiB each; heartbeats on time, no write waits longer than 600 ms; each hears what is its own`,
+  name: `${CONNECTIONS} idle connections hold ${CONNECTIONS * WATCHES_EACH} watches on one follower`,
+  guarantee: `at most ${MAX_KIB_EACH} KiB of memory per connection; each watch receives exactly its key's events; writes stall for at most 600 ms`,
   nodes: 3,
   needs: [],
   minOperations: 60,

@@ -17,8 +17,8 @@ const REJECTED_WITHIN_MS = 5_000;
 
 export const directoryTwice: Scenario = {
   row: 45,
-  name: 'a second process on the data directory of a node that runs',
-  guarantee: 'it ends with DATA_LOCKED, and the first one continues',
+  name: "a second process starts on a running node's data directory",
+  guarantee: 'it exits with DATA_LOCKED; no leader change',
   nodes: 3,
   needs: ['kill9'],
   minOperations: 30,
@@ -38,8 +38,8 @@ export const directoryTwice: Scenario = {
 
 export const nodeTwice: Scenario = {
   row: 46,
-  name: 'the same node on two machines: a copy of its directory, started beside it',
-  guarantee: 'the copy exits with MEMBER_RUNNING, the original continues, and no acknowledged write is lost',
+  name: 'a clone of a running node starts from a copy of its data directory',
+  guarantee: 'the clone exits with MEMBER_RUNNING; the original keeps running',
   nodes: 3,
   needs: ['stop', 'restart'],
   minOperations: 30,
@@ -66,8 +66,8 @@ export const nodeTwice: Scenario = {
 
 export const wrongCluster: Scenario = {
   row: 47,
-  name: 'a node started with the name of another cluster',
-  guarantee: 'rejected with WRONG_CLUSTER before any Raft message; the others continue',
+  name: 'a node starts with the wrong cluster name',
+  guarantee: 'its peers reject it with WRONG_CLUSTER; no leader change',
   nodes: 3,
   needs: ['wipe', 'kill9'],
   minOperations: 30,
@@ -89,8 +89,8 @@ export const wrongCluster: Scenario = {
 
 export const settingMismatches: Scenario = {
   row: 48,
-  name: 'a node restarted with another election timeout',
-  guarantee: 'it serves, and every node reports the different setting',
+  name: 'a follower restarts with a different election timeout',
+  guarantee: 'it serves requests, and every node reports the mismatch',
   nodes: 3,
   needs: ['stop', 'restart'],
   minOperations: 30,

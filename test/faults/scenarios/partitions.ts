@@ -9,9 +9,8 @@ const CUT_MS = 3_000;
 
 export const leaderIsolated: Scenario = {
   row: 10,
-  name: 'the leader is cut off from both followers',
-  guarantee:
-    'it acknowledges nothing and steps down within 1200 ms; the others serve within 1200 ms, and all nodes within 1200 ms of the repair',
+  name: 'the leader is partitioned from both followers',
+  guarantee: 'it serves no request; within 1200 ms it steps down and a new leader accepts writes',
   nodes: 3,
   needs: ['isolate'],
   minOperations: 60,
@@ -36,9 +35,8 @@ export const leaderIsolated: Scenario = {
 export const leaderInMinority: Scenario = {
   row: 11,
   // Guarantees: PARTITION-2
-  name: 'the leader in a minority of two of five',
-  guarantee:
-    'the minority rejects reads and writes in time and never hangs; the majority serves within 1200 ms',
+  name: 'the leader and one follower are partitioned from the other three',
+  guarantee: 'requests to the minority fail by their deadline; the majority accepts writes within 1200 ms',
   nodes: 5,
   needs: ['partition'],
   minOperations: 60,
@@ -58,8 +56,8 @@ export const leaderInMinority: Scenario = {
 
 export const noMajority: Scenario = {
   row: 12,
-  name: 'five nodes are split into groups of two, two and one',
-  guarantee: 'no acknowledgements; service within 1200 ms of the repair',
+  name: 'quorum loss: a partition into groups of two, two and one',
+  guarantee: 'all requests fail by their deadline',
   nodes: 5,
   needs: ['partition'],
   minOperations: 40,
@@ -76,8 +74,8 @@ export const noMajority: Scenario = {
 
 export const leaderInboundBlocked: Scenario = {
   row: 13,
-  name: 'the leader can send, but receives nothing',
-  guarantee: 'it steps down within 1200 ms, and writes resume within 1800 ms',
+  name: 'one-way partition: the leader can send but not receive',
+  guarantee: 'it serves no request and steps down within 1200 ms; writes resume within 1800 ms',
   nodes: 3,
   needs: ['oneWay'],
   minOperations: 60,
@@ -98,8 +96,8 @@ export const leaderInboundBlocked: Scenario = {
 
 export const leaderOutboundBlocked: Scenario = {
   row: 14,
-  name: 'the leader can receive, but all that it sends is lost',
-  guarantee: 'another leads within 1800 ms, and the two never serve at once',
+  name: 'one-way partition: the leader can receive but not send',
+  guarantee: 'it serves no request; a new leader accepts writes within 1800 ms',
   nodes: 3,
   needs: ['oneWay'],
   minOperations: 60,
@@ -120,8 +118,8 @@ export const leaderOutboundBlocked: Scenario = {
 
 export const bridged: Scenario = {
   row: 15,
-  name: 'two halves joined by one node',
-  guarantee: 'one stable leader: at most one change, and writes continue within 3000 ms',
+  name: 'partial partition: two pairs of nodes are separated, and the fifth node reaches both',
+  guarantee: 'writes resume within 3000 ms; at most one leader change',
   nodes: 5,
   needs: ['bridge'],
   minOperations: 60,
@@ -142,8 +140,8 @@ export const bridged: Scenario = {
 
 export const inRing: Scenario = {
   row: 16,
-  name: 'each of five nodes reaches only its two neighbors in a ring',
-  guarantee: 'writes resume within 3000 ms, and then the leader stays',
+  name: 'partial partition: each node reaches only its two neighbors in a ring',
+  guarantee: 'writes resume within 3000 ms; the leader is then stable',
   nodes: 5,
   needs: ['ring'],
   minOperations: 60,
@@ -161,8 +159,8 @@ export const inRing: Scenario = {
 /** The quorum loss of Ng, Haridi and Carbone, "Omni-Paxos", §2. */
 export const quorumLost: Scenario = {
   row: 17,
-  name: 'all links fail except those of one follower',
-  guarantee: 'that follower leads and serves within 2400 ms',
+  name: 'partial partition: all links fail except those to one follower',
+  guarantee: 'that follower becomes leader and accepts writes within 2400 ms',
   nodes: 5,
   needs: ['partition'],
   minOperations: 60,
@@ -183,8 +181,8 @@ export const quorumLost: Scenario = {
 /** The constrained election of the same paper. */
 export const constrainedElection: Scenario = {
   row: 18,
-  name: 'the leader is cut off, and the others reach only one follower, whose log is behind',
-  guarantee: 'that follower fetches the missing entries, and leads and serves within 2400 ms',
+  name: 'partial partition: the leader is isolated, and the others reach only one lagging follower',
+  guarantee: 'that follower catches up, becomes leader and accepts writes within 2400 ms',
   nodes: 5,
   needs: ['partition'],
   minOperations: 60,
@@ -209,8 +207,8 @@ export const constrainedElection: Scenario = {
 
 export const chained: Scenario = {
   row: 19,
-  name: 'the link between the leader and one of two followers is cut',
-  guarantee: 'at most one change of leader, and writes continue',
+  name: 'partial partition: only the link between the leader and one follower fails',
+  guarantee: 'writes resume within 1200 ms; at most one leader change',
   nodes: 3,
   needs: ['chain'],
   minOperations: 60,
@@ -227,8 +225,8 @@ export const chained: Scenario = {
 
 export const rejoined: Scenario = {
   row: 20,
-  name: 'a follower back after a long isolation',
-  guarantee: 'no change of leader',
+  name: `a follower is isolated for ${CUT_MS} ms, then reconnects`,
+  guarantee: 'no leader change',
   nodes: 3,
   needs: ['isolate'],
   minOperations: 80,

@@ -9,8 +9,8 @@ const CRASH_POINTS = 6;
 
 export const followerKilled: Scenario = {
   row: 1,
-  name: 'kill -9 of a follower',
-  guarantee: 'no write takes longer than 600 ms',
+  name: 'a follower is killed',
+  guarantee: 'writes stall for at most 600 ms; no leader change',
   nodes: 3,
   needs: ['kill9', 'restart'],
   minOperations: 60,
@@ -30,8 +30,8 @@ export const followerKilled: Scenario = {
 
 export const leaderKilled: Scenario = {
   row: 2,
-  name: 'kill -9 of the leader',
-  guarantee: 'no acknowledged write lost; served again within 1800 ms',
+  name: 'the leader is killed',
+  guarantee: 'writes resume within 1800 ms',
   nodes: 3,
   needs: ['kill9', 'restart'],
   minOperations: 60,
@@ -49,8 +49,8 @@ export const leaderKilled: Scenario = {
 
 export const allKilled: Scenario = {
   row: 3,
-  name: 'kill -9 of all, and a restart',
-  guarantee: 'no acknowledged write lost; ready within 5000 ms of the last start',
+  name: 'all nodes are killed at once, then restarted',
+  guarantee: 'no acknowledged write is lost; writes resume within 5000 ms',
   nodes: 3,
   needs: ['kill9', 'restart'],
   minOperations: 40,
@@ -67,8 +67,8 @@ export const allKilled: Scenario = {
 
 export const crashedAtEachSync: Scenario = {
   row: 4,
-  name: 'a crash right before and right after a sync, again and again',
-  guarantee: 'every restart succeeds, and no acknowledged write is lost',
+  name: `each node in turn crashes just before or after an fsync, ${CRASH_POINTS} crashes in all`,
+  guarantee: 'every restart succeeds',
   nodes: 3,
   needs: ['crashAtSync', 'restart'],
   minOperations: 80,
@@ -92,8 +92,8 @@ export const crashedAtEachSync: Scenario = {
 
 export const crashLoop: Scenario = {
   row: 5,
-  name: `a node that crashes ${KILLS_IN_THE_LOOP} times in a row`,
-  guarantee: 'at most one new term per crash, and no interruption longer than 1800 ms',
+  name: `crash loop: the initial leader is killed and restarted ${KILLS_IN_THE_LOOP} times`,
+  guarantee: 'at most one new term per crash; writes stall for at most 1800 ms',
   nodes: 3,
   needs: ['kill9', 'restart'],
   minOperations: 120,
@@ -115,8 +115,8 @@ export const crashLoop: Scenario = {
 
 export const rollingRestart: Scenario = {
   row: 51,
-  name: 'a rolling restart: each node in turn is stopped and started again',
-  guarantee: 'no call of a client with a session fails, and no write takes longer than 500 ms',
+  name: 'rolling restart with SIGTERM',
+  guarantee: 'no request fails for clients that can switch nodes; writes stall for at most 500 ms',
   nodes: 3,
   needs: ['stop', 'restart'],
   minOperations: 60,
@@ -142,8 +142,9 @@ export const rollingRestart: Scenario = {
 
 export const leaderPaused: Scenario = {
   row: 6,
-  name: 'the leader is paused for 1000 ms, then the next one for 5000 ms, while leases are held',
-  guarantee: 'the old leader serves no stale read and ends no lease; another node leads within 1200 ms',
+  name: 'the leader is paused for 1000 ms, then the next leader for 5000 ms',
+  guarantee:
+    'a new leader is elected within 1200 ms; the old one serves no stale read; leases expire on time',
   nodes: 3,
   needs: ['pause', 'resume'],
   minOperations: 60,
@@ -152,8 +153,9 @@ export const leaderPaused: Scenario = {
 
 export const leaderPausedLong: Scenario = {
   row: 6,
-  name: 'the leader is paused for 60000 ms, while leases are held',
-  guarantee: 'the old leader serves no stale read and ends no lease; another node leads within 1200 ms',
+  name: 'the leader is paused for 60000 ms',
+  guarantee:
+    'a new leader is elected within 1200 ms; the old one serves no stale read; leases expire on time',
   nodes: 3,
   needs: ['pause', 'resume'],
   minOperations: 600,
@@ -182,8 +184,8 @@ async function pauseLeaders(context: ScenarioContext, pausesMs: readonly number[
 
 export const majorityPaused: Scenario = {
   row: 7,
-  name: 'two of three nodes are paused for 2500 ms',
-  guarantee: 'no acknowledgements without a majority; service within 1200 ms of the resume',
+  name: 'quorum loss: both followers are paused for 2500 ms',
+  guarantee: 'no request succeeds; writes resume within 1200 ms after the pause',
   nodes: 3,
   needs: ['pause', 'resume'],
   minOperations: 40,
@@ -203,9 +205,8 @@ export const majorityPaused: Scenario = {
 
 export const leaderBusy: Scenario = {
   row: 8,
-  name: "the leader's event loop is busy for 2000 ms",
-  guarantee:
-    'no stale read, because it confirms its quorum before it answers again; another node leads within 1200 ms',
+  name: "the leader's event loop is blocked for 2000 ms",
+  guarantee: 'a new leader is elected within 1200 ms; the old one serves no stale read',
   nodes: 3,
   needs: ['busyLoop'],
   minOperations: 60,

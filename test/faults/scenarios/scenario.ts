@@ -6,8 +6,9 @@ import type { WorkloadOptions } from './workload.ts';
 export interface Scenario {
   /** Its number in docs/internals/fault-matrix.md. */
   readonly row: number;
+  /** The fault, for the published table. With `row`, it is the scenario's key in matrix/results.json. */
   readonly name: string;
-  /** One sentence for the published table. */
+  /** What must hold besides the safety checks of every scenario, for the published table. */
   readonly guarantee: string;
   readonly nodes: 3 | 5;
   readonly needs: readonly FaultName[];

@@ -29,8 +29,8 @@ export function exactlyOnce(increments: number): Scenario {
   const maxSeconds = Math.ceil(increments * SECONDS_EACH);
   return {
     row: 63,
-    name: `${increments} increments while ${LOST_PERCENT} % of the responses are lost and the leader is killed every 5000 ms`,
-    guarantee: 'each takes effect once, and none has an unknown result',
+    name: `clients retry ${increments} increments while ${LOST_PERCENT} % of responses are lost and the leader is killed every 5000 ms`,
+    guarantee: 'each increment is applied exactly once, and its client learns the result',
     nodes: 3,
     needs: ['kill9', 'restart'],
     minOperations: increments,

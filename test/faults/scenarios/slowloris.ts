@@ -40,8 +40,8 @@ const KINDS: readonly Loris[] = [
 
 export const lorises: Scenario = {
   row: 61,
-  name: `${EACH * KINDS.length} slow lorises on each port of the leader, behind TLS: in TCP, in TLS and in the header of HTTP`,
-  guarantee: `each is closed within ${MAX_HANDSHAKE_MS} ms if it does not complete the TLS handshake, or within ${MAX_HEADER_MS} ms of the first byte of its header; neither peers nor clients notice`,
+  name: `Slowloris attack: ${EACH * KINDS.length} connections each to the leader's client and peer ports stall before or during the TLS handshake, or in the HTTP headers`,
+  guarantee: `stalled handshakes are closed within ${MAX_HANDSHAKE_MS} ms, and stalled headers within ${MAX_HEADER_MS} ms; writes stall for at most 600 ms`,
   nodes: 3,
   needs: [],
   minOperations: 60,

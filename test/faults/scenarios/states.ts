@@ -20,9 +20,9 @@ const NOTICED = 'this node is unavailable until it has fetched the correct state
 
 export const wrongState: Scenario = {
   row: 39,
-  name: 'the state in the memory of a follower goes wrong',
+  name: "a follower's in-memory state is corrupted",
   guarantee:
-    'it learns that from the others, serves no clients until it has the right state, and needs no operator',
+    'the follower detects the digest mismatch within 5000 ms, and stops serving until it has fetched the correct state',
   nodes: 3,
   needs: ['kill9'],
   minOperations: 60,
@@ -47,9 +47,9 @@ export const wrongState: Scenario = {
 
 export const restored: Scenario = {
   row: 44,
-  name: 'the cluster is saved under load, and restored as a new one beside it',
+  name: 'a backup is taken under load and restored as a new cluster',
   guarantee:
-    'no write acknowledged before is missing; no revision is used twice, and requests for old ones fail with a reason',
+    "earlier writes are present; no revision is reused; a read at the original cluster's revision fails with COMPACTED",
   nodes: 3,
   needs: ['kill9'],
   minOperations: 60,
