@@ -95,12 +95,14 @@ describe.each(['format-8', 'format-9'] as const)('a cluster of %s', (version) =>
 
       await Promise.all([holder.start(), stale.start()]);
       expect(await reportOf(db, stale)).toEqual(before);
-      await untilLevel([holder, stale], LEVEL);
+      // A higher level needs the support of the member that is down.
+      await untilLevel([holder, stale], '0.4');
       await agreedState([holder, stale]);
       await pushScheduledJob(db, holder);
 
       // The old leader returns when the log has entries of both kinds.
       await leader.start();
+      await untilLevel(cluster.nodes, LEVEL);
       await agreedState(cluster.nodes);
       // The stale node has stored old entries that it received from this version, and now replays them.
       await cluster.restart(stale);

@@ -32,7 +32,7 @@ import { ROOT, readText } from '../../tidy/repository.ts';
 import { temporaryDirectory } from '../../unit/storage/fixtures.ts';
 import { FRAMES, OPERATION_FORMATS } from '../../unit/wire/formats.ts';
 import { quorate, RunningCommand } from '../cli/cli-process.ts';
-import { Recording, restoredEntries } from './recording.ts';
+import { Recording, restoredEntries, withRewrittenDelays } from './recording.ts';
 
 const LEVELS = recordedVersions();
 /** The recording of 0.3 is older than the workload, and has one node. */
@@ -130,12 +130,8 @@ describe.each(recordings())('the files recorded from %s', (name) => {
     async (kind) => {
       const source =
         kind === 'a backup' ? recording.at('backup.snapshot') : await recording.unpacked('archive.tar.gz');
-      // From level 0.4 on, `--preserve-ttls` rewrites the state of a job with a `runAt`, to give it a delay.
-      const expected = (await recording.contents()).entries.map((entry) =>
-        LEVELS.indexOf(name) > 0 && entry.key.includes('#delayed/')
-          ? { ...entry, modRevision: expect.any(Number), version: expect.any(Number) }
-          : entry,
-      );
+      const { entries } = await recording.contents();
+      const expected = LEVELS.indexOf(name) > 0 ? withRewrittenDelays(entries) : entries;
       expect(await restoredEntries(source)).toEqual(expected);
     },
   );

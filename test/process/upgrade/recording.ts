@@ -77,3 +77,12 @@ export async function restoredEntries(source: string, ...flags: string[]): Promi
   await cluster.startAll();
   return (await contentsOf(await cluster.connect())).entries;
 }
+
+/** Returns what `restoredEntries` gives from level 0.4 on, where it rewrites a job with a `runAt` to give it a delay. */
+export function withRewrittenDelays(entries: Contents['entries']): Contents['entries'] {
+  return entries.map((entry) =>
+    entry.key.includes('#delayed/')
+      ? { ...entry, modRevision: expect.any(Number), version: expect.any(Number) }
+      : entry,
+  );
+}

@@ -28,7 +28,7 @@ import { markRestorePoint, runWorkload, shareJobs, withWire } from '../../suppor
 import { newestWal, recordsOf, usedBytes } from '../../support/wal-files.ts';
 import { ApplicationLoad } from './application-load.ts';
 import { expectOneRange, expectToRefuse, LEVEL, startWorkloadCluster } from './fixtures.ts';
-import { restoredEntries } from './recording.ts';
+import { restoredEntries, withRewrittenDelays } from './recording.ts';
 
 vi.setConfig({ testTimeout: 600_000, hookTimeout: 300_000 });
 
@@ -155,7 +155,8 @@ test.each(RELEASES)(
     await newJob.stop();
     await expectOneRange(archive);
     for (const { revision, entries } of [beforeRaise, afterRaise]) {
-      expect(await restoredEntries(archive, '--revision', String(revision))).toEqual(entries);
+      const expected = level === '0.3' ? entries : withRewrittenDelays(entries);
+      expect(await restoredEntries(archive, '--revision', String(revision))).toEqual(expected);
     }
   },
 );
