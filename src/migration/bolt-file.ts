@@ -156,7 +156,7 @@ export class BoltFile {
 
   notOfEtcd(why: string): QuorateError {
     const hint =
-      'create one with etcdctl snapshot save; for other stores, see "Files of other stores" in docs/guide/cli.md';
+      'create one with etcdctl snapshot save; for other stores, see docs/guide/import.md#consul-and-etcd';
     return errorWithHint('FORMAT_UNSUPPORTED', `${this.#name} is not an etcd snapshot: ${why}`, hint);
   }
 
