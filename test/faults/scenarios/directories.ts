@@ -106,7 +106,7 @@ export const olderCopy: Scenario = {
   ...usual,
   row: 43,
   name: "a follower's data directory is replaced with an older copy",
-  guarantee: 'its peers detect the rollback, and it fetches the lost entries',
+  guarantee: 'its peers detect the lost entries, and it fetches them again',
   needs: ['stop', 'restart'],
   async run(context) {
     const cluster = processesOf(context);

@@ -159,7 +159,7 @@ export const inRing: Scenario = {
 /** The quorum loss of Ng, Haridi and Carbone, "Omni-Paxos", §2. */
 export const quorumLost: Scenario = {
   row: 17,
-  name: 'partial partition: all links fail except those to one follower',
+  name: 'partial partition: every node reaches only the same follower',
   guarantee: 'that follower becomes leader and accepts writes within 2400 ms',
   nodes: 5,
   needs: ['partition'],
