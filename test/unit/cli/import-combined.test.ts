@@ -14,6 +14,10 @@ function etcdExport(...kvs: readonly { key: string; value?: string; lease?: numb
   return JSON.stringify({ header: { cluster_id: 1 }, kvs: encoded, count: kvs.length });
 }
 
+async function diff(value: string): Promise<string> {
+  return (await importFile('a.yaml', `a: ${value}`, '--prefix app/ --dry-run --diff')).out;
+}
+
 test('--allow-empty for the empty values of etcd does not also empty the prefix', async () => {
   await db.put('app/a', '1');
   const { err } = await importFile('e.json', etcdExport({ key: 'staging/a' }), `${PRUNE} --allow-empty`);
@@ -63,8 +67,6 @@ test('an import that writes nothing says so beside the revision, which an undo w
 test('--diff shows the differences of a long value, or says that it may hide some', async () => {
   const padding = 'x'.repeat(3_000);
   await db.put('app/a', `${padding}1${'y'.repeat(1_500)}200${padding}`);
-  const diff = async (value: string) =>
-    (await importFile('a.yaml', `a: ${value}`, '--prefix app/ --dry-run --diff')).out;
   expect(await diff(`${padding}2${'y'.repeat(1_500)}777${padding}`)).toMatch(/x1y+200x.*x2y+777x/u);
   expect(await diff(`${padding}2${padding}777${padding}`)).toContain('differences may be hidden');
 });
