@@ -126,8 +126,14 @@ describe('keys from the command line', () => {
     tags: ['long'],
   }, async () => {
     for (const name of ['one', 'two', 'three']) await ok('put', `temporary/${name}`, name);
-    expect(await ok('delete', 'temporary/one')).toBe('1\n');
-    expect(await ok('delete', 'temporary/one')).toBe('0\n');
+    for (const count of [1, 0]) {
+      const err = expect.stringMatching(`^deleted ${count} keys? \\(revision \\d+\\)\n$`);
+      expect(await quorate(['delete', 'temporary/one'], { env })).toMatchObject({
+        code: 0,
+        out: `${count}\n`,
+        err,
+      });
+    }
     expect(JSON.parse(await ok('delete', '--prefix', 'temporary/', '-o', 'json')).deleted).toBe(2);
     expect(await ok('scan', 'temporary/', '--count')).toBe('0\n');
   });
