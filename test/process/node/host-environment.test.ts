@@ -454,7 +454,7 @@ test('a node whose log file hangs serves, and writes its lines later', { tags: [
 test('the lines before an uncaught exception reach a log file', { tags: ['long'] }, async () => {
   const log = path.join((await place()).dir, 'log');
   const program = `
-    const { createLogStream } = await import(${JSON.stringify(path.join(MAIN, '../../cli/start/logger.js'))});
+    const { createLogStream } = await import(${JSON.stringify(path.join(MAIN, '../../cli/commands/start/logger.js'))});
     const stream = createLogStream(process);
     for (const line of ['first', 'second', 'third']) stream.write(line + '\\n');
     throw new Error('uncaught');`;
