@@ -12,7 +12,7 @@
  */
 import { QuorateError, withoutStackTrace } from '../../wire/errors.ts';
 
-type Method = (this: unknown, ...args: unknown[]) => unknown;
+export type Method<This = unknown> = (this: This, ...args: unknown[]) => unknown;
 
 const FRAME = '\n    at ';
 /** Matches the frames of the runtime. Source map tools omit `async`, so that word cannot tell them apart. */
@@ -52,9 +52,10 @@ export function fromApplication(thrown: unknown): unknown {
   return thrown;
 }
 
-function reportingCaller(call: string, method: Method): Method {
+/** Returns a method that reports its caller, when it rejects or when a loop over its result throws. */
+export function reportingCaller<This>(call: string, method: Method<This>): Method<This> {
   const rethrow = rethrowWithCaller(call);
-  function reporting(this: unknown, ...args: unknown[]): unknown {
+  function reporting(this: This, ...args: unknown[]): unknown {
     const result = method.apply(this, args);
     if (typeof result !== 'object' || result === null) return result;
     if ('catch' in result && isMethod(result.catch)) return result.catch(rethrow);
@@ -122,6 +123,6 @@ function framesOf(stack: string): string[] {
   return frames.map((frame) => FRAME + frame);
 }
 
-function isMethod(value: unknown): value is Method {
+export function isMethod(value: unknown): value is Method {
   return typeof value === 'function';
 }

@@ -35,7 +35,13 @@ import type {
 } from './options.ts';
 
 export const CALL_OPTIONS = ['timeoutMs', 'signal'] as const;
-const READ_OPTIONS = [...CALL_OPTIONS, 'level', 'maxStalenessMs', 'minRevision', 'atRevision'] as const;
+export const READ_OPTIONS = [
+  ...CALL_OPTIONS,
+  'level',
+  'maxStalenessMs',
+  'minRevision',
+  'atRevision',
+] as const;
 
 /** The names of the options that both `db.put` and a put inside a transaction accept. */
 export const PUT_OPTIONS = [
@@ -128,7 +134,11 @@ export function checkArguments(kind: OptionKind, args: IArguments, count: number
  * callback after the element, which is where a read has its options.
  */
 export function withoutIndex<T extends object>(options: T): Partial<T> {
-  return Number.isInteger(options) && Number(options) >= 0 ? {} : options;
+  return isIndex(options) ? {} : options;
+}
+
+export function isIndex(value: unknown): boolean {
+  return Number.isInteger(value) && Number(value) >= 0;
 }
 
 /** Checks the option names of a read that may be the callback of `map`, and returns the options to use. */
@@ -147,7 +157,7 @@ export function checkReadHasNoOptions(extra: unknown): void {
   if (name !== undefined) throw invalidArgumentError(`unknown option "${name}"; this method has no options`);
 }
 
-export function checkOptionNames(kind: OptionKind, options: object): void {
+export function checkOptionNames(kind: OptionKind, options: unknown): void {
   const names = namesOf(kind);
   checkIsObject(options, kind);
   if (isBuiltIn(options)) {
@@ -171,7 +181,7 @@ function checkNotNull(fields: object, name: string): void {
  * Throws unless `options` is an object. If `kind` is given, the error message lists the valid option names
  * for that kind of call.
  */
-function checkIsObject(options: unknown, kind: OptionKind | null): void {
+function checkIsObject(options: unknown, kind: OptionKind | null): asserts options is object {
   if (typeof options === 'object' && options !== null) return;
   const like = kind === null ? 'such as { timeoutMs: 1000 }' : `with any of ${namesOf(kind).join(', ')}`;
   // Text in the place of the options of `connect` is probably a password or a token.

@@ -2,27 +2,28 @@ import { checkArgumentCount } from '../../input/extra-arguments.ts';
 import { MAX_KEYS_PER_READ } from '../../wire/defaults.ts';
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import type { Fence, Operation } from '../../wire/messages/client-protocol.ts';
+import { REVISION_BOUNDS } from '../../wire/operations/revision-bounds.ts';
 import { isReadOnly } from '../../wire/operations/txn-check.ts';
-import { reportCallers } from '../arguments/caller-stack.ts';
 import {
+  CALL_OPTIONS,
   type CheckedScanOptions,
   checkAmount,
-  checkArguments,
   checkArray,
   checkBoolean,
   checkFunction,
   checkInteger,
   checkKeyTtl,
-  checkOptionNames,
   checkReadOptions,
   checkScanOptions,
-  optionsOfRead,
+  DELETE_OPTIONS,
+  isIndex,
+  PUT_OPTIONS,
+  READ_OPTIONS,
   sequentialOptionOf,
   type TimeoutAndSignal,
   toConditions,
   toLifetimeFields,
   toTtlField,
-  withoutIndex,
 } from '../arguments/checked-options.ts';
 import { type Codec, checkCodec, IDENTITY_CODEC } from '../arguments/codec.ts';
 import type { DeleteRange } from '../arguments/delete-ranges.ts';
@@ -30,6 +31,7 @@ import type { Entry } from '../arguments/entry.ts';
 import { type LockNames, toFenceField, withFenceErrorContext } from '../arguments/fence.ts';
 import type { Key } from '../arguments/keys.ts';
 import { type KeyspaceView, ROOT_KEYSPACE_VIEW, VIEW_PROPERTY } from '../arguments/keyspace-view.ts';
+import { defineMethods } from '../arguments/methods.ts';
 import type {
   CallOptions,
   CountOptions,
@@ -81,6 +83,8 @@ import type { AnyTxnResult, StrictTxn, TxnResult, TxnStep, TxnSuccess } from './
 const NO_OPTIONS = {};
 const DEFAULT_PUT_FIELDS = toPutFields(NO_OPTIONS, ROOT_KEYSPACE_VIEW);
 const MAX_ATTEMPTS = 16;
+const COUNT_OPTIONS = [...READ_OPTIONS, ...REVISION_BOUNDS];
+const TRANSACT_OPTIONS = [...CALL_OPTIONS, 'maxAttempts', 'fence'] as const;
 
 /**
  * The methods that read and write keys. Clients and namespaces inherit them.
@@ -97,7 +101,32 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     this.#view.entryOrNone(recordsFromResponse(response)[0]);
 
   static {
-    reportCallers(this, ['outsideTransaction']);
+    defineMethods(
+      this,
+      {
+        withCodec: ['sync', 1],
+        put: ['async', 3, [...CALL_OPTIONS, ...PUT_OPTIONS], 'tx.put'],
+        touch: ['async', 2, [...CALL_OPTIONS, 'fence', 'ttlMs'], 'tx.put'],
+        get: ['asyncRead', 2, READ_OPTIONS, 'tx.get'],
+        getWithMetadata: ['asyncRead', 2, READ_OPTIONS, 'tx.get'],
+        getMany: ['asyncRead', 2, READ_OPTIONS, 'tx.getMany'],
+        history: ['asyncRead', 2, [...CALL_OPTIONS, 'limit', 'maxRevision'], ''],
+        revert: ['async', 3, [...CALL_OPTIONS, 'ifRevision', 'fence'], 'tx.put'],
+        delete: ['async', 2, [...CALL_OPTIONS, ...DELETE_OPTIONS], 'tx.delete'],
+        increment: ['async', 3, [...CALL_OPTIONS, 'fence', 'ttlMs'], 'tx.increment'],
+        scan: ['scan', 2, [...COUNT_OPTIONS, 'after', 'limit', 'reverse', 'keysOnly'], 'tx.scan'],
+        count: ['asyncRead', 2, COUNT_OPTIONS, 'tx.count'],
+        cache: ['asyncRead', 2, [...CALL_OPTIONS, 'confirmMs', 'onError']],
+        txn: ['async', 2, CALL_OPTIONS, 'the methods of tx'],
+        transact: ['async', 2, TRANSACT_OPTIONS, 'the tx of the enclosing call'],
+        transactWithMetadata: ['async', 2, TRANSACT_OPTIONS, 'the tx of the enclosing call'],
+        // A watch reports its own errors, also through `started`.
+        watch: null,
+        // This returns the application's own promises.
+        outsideTransaction: null,
+      },
+      (keys, method, replacement) => keys.#calls.checkOutsideTransact(method, replacement),
+    );
   }
 
   /** Applications call `connect`, `namespace` or `withCodec` instead. @internal */
@@ -117,7 +146,6 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    * @param codec - `json()`, `msgpack()` or a custom codec.
    */
   withCodec<NewIn, NewOut>(codec: Codec<NewIn, NewOut>): Keyspace<NewIn, NewOut> {
-    checkArgumentCount(arguments, 1);
     return new Keyspace(this.#calls, this.#view.withCodec(checkCodec(codec)));
   }
 
@@ -147,8 +175,6 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     let toResult = this.#toPutResult;
     // Build the operation lazily, so that a put is not encoded if the client rejects it because of overload.
     const operation = (): Operation => {
-      checkArgumentCount(arguments, 3);
-      this.#calls.checkOutsideTransact('put', 'tx.put');
       const terms = options === NO_OPTIONS ? DEFAULT_PUT_FIELDS : toPutFields(options, this.#view);
       const put = {
         type: 'put',
@@ -174,9 +200,6 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    * @throws `FENCED` if the `fence` token is stale, or a fenced prefix requires a token that is missing.
    */
   async touch(key: Key, options: TouchOptions): Promise<boolean> {
-    checkArgumentCount(arguments, 2);
-    checkOptionNames('touch', options);
-    this.#calls.checkOutsideTransact('touch', 'tx.put');
     const fields = {
       ...DEFAULT_PUT_FIELDS,
       ttlMs: checkKeyTtl(options.ttlMs),
@@ -208,13 +231,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    * - `COMPACTED` or `FUTURE_REVISION` if `atRevision` is not available.
    */
   get(key: Key, options: ReadOptions = NO_OPTIONS): Promise<Entry<Out> | undefined> {
-    const given = withoutIndex(options);
-    const keys = (): Uint8Array[] => {
-      if (given !== NO_OPTIONS) checkOptionNames('read', given);
-      this.#calls.checkOutsideTransact('get', 'tx.get');
-      return [this.#view.key(key)];
-    };
-    return this.#get(keys, given).then(this.#firstEntry);
+    return this.#get(() => [this.#view.key(key)], options).then(this.#firstEntry);
   }
 
   /**
@@ -227,11 +244,9 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    * - `COMPACTED` or `FUTURE_REVISION` if `atRevision` is not available.
    */
   async getWithMetadata(key: Key, options: ReadOptions = NO_OPTIONS): Promise<EntryWithMetadata<Out>> {
-    const given = optionsOfRead('read', options);
-    this.#calls.checkOutsideTransact('getWithMetadata', 'tx.get');
-    const response = asReadResponse(await this.#get(() => [this.#view.key(key)], given));
+    const response = asReadResponse(await this.#get(() => [this.#view.key(key)], options));
     const facts = toReadMetadata(response);
-    return { entry: this.#firstEntry(response), ...facts, revision: given.atRevision ?? facts.revision };
+    return { entry: this.#firstEntry(response), ...facts, revision: options.atRevision ?? facts.revision };
   }
 
   /**
@@ -251,10 +266,8 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     keys: readonly Key[],
     options: ReadOptions = NO_OPTIONS,
   ): Promise<readonly (Entry<Out> | undefined)[]> {
-    const given = optionsOfRead('read', options);
-    this.#calls.checkOutsideTransact('getMany', 'tx.getMany');
     if (checkArray('keys', keys).length === 0) return [];
-    return this.#entriesOfResponse(await this.#get(() => this.#encodeKeys(keys), given));
+    return this.#entriesOfResponse(await this.#get(() => this.#encodeKeys(keys), options));
   }
 
   /**
@@ -265,9 +278,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    * @param options - The maximum number of versions, and the revision to start from.
    */
   async history(key: Key, options: HistoryOptions = NO_OPTIONS): Promise<KeyHistory<Out>> {
-    const given = optionsOfRead('history', options);
-    this.#calls.checkOutsideTransact('history');
-    return await readHistory(this.#calls, this.#view, key, given);
+    return await readHistory(this.#calls, this.#view, key, options);
   }
 
   /**
@@ -283,8 +294,6 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    * - `FENCED` if the `fence` token is stale, or a fenced prefix requires a token that is missing.
    */
   async revert(key: Key, revision: number, options: RevertOptions = NO_OPTIONS): Promise<RevertResult> {
-    checkArguments('revert', arguments, 3);
-    this.#calls.checkOutsideTransact('revert', 'tx.put');
     return await revert(
       this.withCodec(IDENTITY_CODEC),
       { key, revision },
@@ -305,8 +314,6 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    * - `FENCED` if the `fence` token is stale, or a fenced prefix requires a token that is missing.
    */
   async delete(target: Key | DeleteRange, options: DeleteOptions = NO_OPTIONS): Promise<DeleteResult<Out>> {
-    checkArguments('delete', arguments, 2);
-    this.#calls.checkOutsideTransact('delete', 'tx.delete');
     const fenced = toFenceField(options, this.#view);
     const fields = {
       type: 'delete',
@@ -344,8 +351,6 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     by: number | bigint = 1,
     options: IncrementOptions = NO_OPTIONS,
   ): Promise<IncrementResult> {
-    checkArguments('increment', arguments, 3);
-    this.#calls.checkOutsideTransact('increment', 'tx.increment');
     const amount = checkAmount(by);
     const fenced = toFenceField(options, this.#view);
     const operation: Operation = {
@@ -376,19 +381,10 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    * ```
    */
   scan(range: Range, options: ScanOptions = NO_OPTIONS): AsyncIterable<Entry<Out>> {
-    // As a callback of `Array.map`, this method gets an index and the array, so ignore the index. A number
-    // without a third argument was probably meant as a limit, and is rejected.
-    const given = arguments.length > 2 ? withoutIndex(options) : options;
-    const entries = (): AsyncIterator<Entry<Out>> =>
-      iterateScanEntries(() => {
-        checkOptionNames('scan', given);
-        this.#calls.checkOutsideTransact('scan', 'tx.scan');
-        const limits = this.#calls.limits(given);
-        const plan = this.#planScan(range, given, checkScanOptions(given), () => limits);
-        const rest = this.#view.after(plan.range, given.after, plan.terms.reverse);
-        return rest && { ...plan, range: rest, signal: limits.signal };
-      }, this.#view);
-    return { [Symbol.asyncIterator]: entries };
+    const limits = this.#calls.limits(options);
+    const plan = this.#planScan(range, options, checkScanOptions(options), () => limits);
+    const rest = this.#view.after(plan.range, options.after, plan.terms.reverse);
+    return iterateScanEntries(rest && { ...plan, range: rest }, this.#view, limits.signal);
   }
 
   /**
@@ -401,10 +397,8 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    * - `COMPACTED` or `FUTURE_REVISION` if `atRevision` is not available.
    */
   async count(range: Range, options: CountOptions = NO_OPTIONS): Promise<number> {
-    const given = optionsOfRead('count', options);
-    this.#calls.checkOutsideTransact('count', 'tx.count');
-    const limits = this.#calls.deadline(given);
-    return await countKeysInRange(this.#planScan(range, given, checkScanOptions(given), limits));
+    const limits = this.#calls.deadline(options);
+    return await countKeysInRange(this.#planScan(range, options, checkScanOptions(options), limits));
   }
 
   /**
@@ -431,8 +425,8 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     }
     // As a callback of `Array.map`, this method gets an index and the array, so ignore the index. A number
     // without a third argument was probably meant as the start revision, and is rejected.
-    const given = arguments.length > 2 ? withoutIndex(options) : options;
-    return new Watch(this.#calls, this.#view, target, given);
+    const isCallback = arguments.length > 2 && isIndex(options);
+    return new Watch(this.#calls, this.#view, target, isCallback ? NO_OPTIONS : options);
   }
 
   /**
@@ -445,9 +439,8 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    * @throws `ABORTED` or `CLOSED` if `signal` aborts or the client is closed during the initial load.
    */
   async cache(range: Range, options: CacheOptions = NO_OPTIONS): Promise<NearCache<Out>> {
-    const given = optionsOfRead('cache', options);
-    const cache = new NearCache(this.#calls, this.#view, range, given);
-    await cache.load(given);
+    const cache = new NearCache(this.#calls, this.#view, range, options);
+    await cache.load(options);
     return cache;
   }
 
@@ -495,8 +488,6 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     options?: CallOptions,
   ): Promise<TxnResult<Do, Otherwise, Out>>;
   async txn(txn: AnyTxn<In>, options: CallOptions = NO_OPTIONS): Promise<AnyTxnResult<Out>> {
-    checkArguments('call', arguments, 2);
-    this.#calls.checkOutsideTransact('txn', 'the methods of tx');
     const operation = toTxn(txn, this.#view);
     const steps = copySteps(txn);
     const response = isReadOnly(operation)
@@ -533,7 +524,6 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     body: (tx: Transaction<In, Out>) => Result | Promise<Result>,
     options: TransactOptions = NO_OPTIONS,
   ): Promise<Result> {
-    checkArgumentCount(arguments, 2);
     return (await this.transactWithMetadata(body, options)).result;
   }
 
@@ -554,8 +544,6 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     body: (tx: Transaction<In, Out>) => Result | Promise<Result>,
     options: TransactOptions = NO_OPTIONS,
   ): Promise<TransactResult<Result>> {
-    checkArguments('transact', arguments, 2);
-    this.#calls.checkOutsideTransact('transact', 'the tx of the enclosing call');
     return await this.#calls.driver.trace('transact', null, () => this.#transact(body, options));
   }
 
@@ -670,7 +658,6 @@ function checkKeyCount<K>(keys: readonly K[]): readonly K[] {
 type PutFields = Omit<Extract<Operation, { type: 'put' }>, 'type' | 'key' | 'value'>;
 
 function toPutFields(options: PutOptions, names: LockNames): PutFields {
-  checkOptionNames('put', options);
   return {
     conditions: toConditions(options),
     returnPrevious: checkBoolean('returnPrevious', options.returnPrevious, false),

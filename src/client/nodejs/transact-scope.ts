@@ -30,7 +30,7 @@ export const transactScope: TransactScope = {
   },
   checkOutside(client, method, replacement) {
     if (storage.getStore()?.some((run) => run.isOpen && run.client === client) !== true) return;
-    const advice = replacement === undefined ? '' : `; use ${replacement}`;
+    const advice = replacement === '' ? '' : `; use ${replacement}`;
     throw invalidArgumentError(
       `${method} inside transact would bypass the transaction${advice}`,
       'to keep the call separate from the transaction, await it inside db.outsideTransaction(async () => …)',

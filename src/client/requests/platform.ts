@@ -41,7 +41,7 @@ export interface TransactScope {
   /** Runs the function. `client` is any object that identifies the client of the transaction. */
   run<T>(client: object, body: () => T | Promise<T>): Promise<T>;
   /** Throws if the caller runs inside such a function of `client`. The error recommends `replacement`. */
-  checkOutside(client: object, method: string, replacement?: string): void;
+  checkOutside(client: object, method: string, replacement: string): void;
   /** Calls `work` outside the scopes of all clients. */
   exit<T>(work: () => T): T;
 }

@@ -56,7 +56,7 @@ export class RequestSender {
    * Throws if the caller runs inside the function of a `transact` of the same client. `replacement` is what
    * the application should use instead of `method`.
    */
-  checkOutsideTransact(method: string, replacement?: string): void {
+  checkOutsideTransact(method: string, replacement = ''): void {
     this.driver.transactScope?.checkOutside(this.base, method, replacement);
   }
 

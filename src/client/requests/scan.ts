@@ -28,20 +28,17 @@ interface PageFetch {
   readonly at: number | null;
 }
 
-/**
- * Yields the entries of a scan. `plan` is not called until the loop starts, so invalid arguments throw in the
- * loop. It returns null if there is nothing to scan.
- */
+/** Yields the entries of a scan. `plan` is null if there is nothing to scan. */
 export async function* iterateScanEntries<Out>(
-  plan: () => (ScanPlan & { readonly signal: AbortSignal | undefined }) | null,
+  plan: ScanPlan | null,
   view: KeyspaceView<never, Out>,
+  signal: AbortSignal | undefined,
 ): AsyncGenerator<Entry<Out>, void, undefined> {
-  const planned = plan();
-  if (planned === null) return;
-  for await (const { records } of fetchPages(planned)) {
+  if (plan === null) return;
+  for await (const { records } of fetchPages(plan)) {
     for (const record of records) {
-      checkNotAborted(planned.signal);
-      yield view.entry(record, planned.terms);
+      checkNotAborted(signal);
+      yield view.entry(record, plan.terms);
     }
   }
 }
