@@ -1,10 +1,9 @@
-import { checkArgumentCount, checkNoOptions } from '../input/extra-arguments.ts';
 import type { QuorateError } from '../wire/errors.ts';
 import type { ClientLimits } from '../wire/messages/client-protocol.ts';
-import { reportCallers } from './arguments/caller-stack.ts';
-import { checkArguments, checkFunction, checkInteger } from './arguments/checked-options.ts';
+import { CALL_OPTIONS, checkFunction, checkInteger } from './arguments/checked-options.ts';
 import { IDENTITY_CODEC } from './arguments/codec.ts';
 import { KeyspaceView, VIEW_PROPERTY } from './arguments/keyspace-view.ts';
+import { defineMethods } from './arguments/methods.ts';
 import type { CallOptions } from './arguments/options.ts';
 import { defineCustomInspect } from './arguments/print.ts';
 import type { CoordinationContext } from './coordination/lock-handle.ts';
@@ -61,7 +60,14 @@ export class Db extends Namespace implements AsyncDisposable {
   readonly sessions: Sessions;
 
   static {
-    reportCallers(this);
+    defineMethods<Db, Exclude<keyof Namespace, 'withTimeout'>>(this, {
+      withTimeout: ['sync', 1],
+      compact: ['async', 2, CALL_OPTIONS],
+      resolve: ['async', 2, CALL_OPTIONS],
+      status: ['sync', 0],
+      onServiceChange: ['sync', 1],
+      close: ['async', 0],
+    });
     defineCustomInspect(this, (db) => {
       const { available, clusterId, leader, endpoints } = db.status();
       const states = Object.fromEntries(endpoints.map(({ address, state }) => [address, state]));
@@ -89,7 +95,6 @@ export class Db extends Namespace implements AsyncDisposable {
    * ```
    */
   override withTimeout(timeoutMs: number): Db {
-    checkArgumentCount(arguments, 1);
     return new Db({ ...this.#context, calls: this.#calls.withTimeout(timeoutMs) });
   }
 
@@ -105,7 +110,6 @@ export class Db extends Namespace implements AsyncDisposable {
    * - `FUTURE_REVISION` if `revision` is greater than the current revision plus one.
    */
   async compact(revision: number, options: CallOptions = NO_OPTIONS): Promise<CompactResult> {
-    checkArguments('call', arguments, 2);
     const operation = { type: 'compact', revision: checkInteger('revision', revision, 1) } as const;
     const { compactRevision, revision: present } = unwrapWriteResponse(
       'compact',
@@ -129,13 +133,11 @@ export class Db extends Namespace implements AsyncDisposable {
    *   session.
    */
   async resolve(operation: QuorateError | string, options: CallOptions = NO_OPTIONS): Promise<ResolvedWrite> {
-    checkArguments('call', arguments, 2);
     return await resolveWrite(this.#calls.driver, parseWriteId(operation), this.#calls.limits(options));
   }
 
   /** Returns what this client knows about the cluster. Sends no request. */
   status(): ClientStatus {
-    checkNoOptions(arguments[0]);
     const { driver } = this.#calls;
     return { available: driver.hasService, limits: driver.limits, ...driver.status() };
   }
@@ -151,7 +153,6 @@ export class Db extends Namespace implements AsyncDisposable {
    * @returns A function that removes the listener.
    */
   onServiceChange(listener: (change: ServiceChange) => void): () => void {
-    checkArgumentCount(arguments, 1);
     checkFunction('the listener', listener);
     return this.#calls.driver.onServiceChange(listener);
   }
@@ -164,7 +165,6 @@ export class Db extends Namespace implements AsyncDisposable {
    * locks.
    */
   async close(): Promise<void> {
-    checkNoOptions(arguments[0]);
     await this.#context.renewer.revokeAll();
     await this.#calls.driver.close();
   }

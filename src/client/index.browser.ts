@@ -1,8 +1,10 @@
 /** The SDK's entry point for browsers. */
 /// <reference lib="esnext.disposable" preserve="true" />
+
+import { checkArgumentCount } from '../input/extra-arguments.ts';
 import { invalidArgumentError } from '../wire/errors.ts';
 import { withCallerStack } from './arguments/caller-stack.ts';
-import { checkArguments } from './arguments/checked-options.ts';
+import { CONNECT_OPTIONS, checkOptionNames } from './arguments/checked-options.ts';
 import type { ConnectOptions } from './arguments/options.ts';
 import { browserPlatform } from './browser-platform.ts';
 import { connectWithPlatform } from './connect.ts';
@@ -20,7 +22,8 @@ export * from './exports.ts';
  * browser that trusts the CA of the nodes.
  */
 export async function connect(url: string, options: ConnectOptions = {}): Promise<Db> {
-  checkArguments('connect', arguments, 2);
+  checkOptionNames(CONNECT_OPTIONS, options);
+  checkArgumentCount(arguments, 2);
   if (options.tls !== undefined) {
     throw invalidArgumentError('tls is not supported in browsers');
   }

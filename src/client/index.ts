@@ -4,7 +4,7 @@
 import { checkNodejsVersion } from '../input/check-nodejs-version.ts';
 import { checkArgumentCount } from '../input/extra-arguments.ts';
 import { withCallerStack } from './arguments/caller-stack.ts';
-import { checkOptionNames, checkTls } from './arguments/checked-options.ts';
+import { CONNECT_OPTIONS, checkOptionNames, checkTls } from './arguments/checked-options.ts';
 import type { ConnectOptions } from './arguments/options.ts';
 import { checkUrl, connectWithPlatform } from './connect.ts';
 import type { Db } from './db.ts';
@@ -74,7 +74,7 @@ async function connectInNode(
       ? connectionFromEnvironment(process.env, given)
       : [checkUrl(first), given];
   // Check the certificates now, so that a mistake in them is not reported as an unreachable cluster.
-  checkOptionNames('connect', options);
+  checkOptionNames(CONNECT_OPTIONS, options);
   const tls = checkTls(options.tls);
   if (tls !== null) parseCertificates(tls);
   return await connectWithPlatform(nodejsPlatform, url, options);

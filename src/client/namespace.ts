@@ -1,10 +1,9 @@
-import { checkArgumentCount } from '../input/extra-arguments.ts';
-import { reportCallers } from './arguments/caller-stack.ts';
-import { checkArguments, checkOptionNames, optionsOfRead } from './arguments/checked-options.ts';
+import { CALL_OPTIONS, GRANT_OPTIONS, LOCK_OPTIONS, RETRY_OPTIONS } from './arguments/checked-options.ts';
 import { type Codec, checkCodec } from './arguments/codec.ts';
 import type { RetryOptions } from './arguments/job-options.ts';
 import type { Key } from './arguments/keys.ts';
 import type { KeyspaceView } from './arguments/keyspace-view.ts';
+import { defineMethods } from './arguments/methods.ts';
 import type { CallOptions, GrantOptions, LockToken } from './arguments/options.ts';
 import { defineCustomInspect } from './arguments/print.ts';
 import { START_DEADLINE } from './arguments/start-deadline.ts';
@@ -32,6 +31,7 @@ import {
 import { Queue } from './queues/queue.ts';
 
 const NO_OPTIONS = {};
+const LIST_OPTIONS = [...CALL_OPTIONS, 'prefix', 'after', 'limit'] as const;
 
 /**
  * A view of the keys, locks, elections, semaphores and queues whose names begin with a prefix. `db.namespace`
@@ -49,7 +49,25 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
   readonly fences: Fences;
 
   static {
-    reportCallers(this);
+    defineMethods<Namespace<unknown, unknown>, Exclude<keyof Keyspace, 'withCodec'>>(this, {
+      namespace: ['sync', 1],
+      withCodec: ['sync', 1],
+      withTimeout: ['sync', 1],
+      [START_DEADLINE]: null,
+      lease: ['async', 1, GRANT_OPTIONS],
+      keepRegistered: ['async', 3, ['ttlMs', 'signal', 'onError']],
+      lock: ['async', 2, LOCK_OPTIONS],
+      tryLock: ['async', 2, LOCK_OPTIONS],
+      withLock: ['async', 3, LOCK_OPTIONS],
+      lockStatus: ['asyncRead', 2, CALL_OPTIONS],
+      listLocks: ['asyncRead', 1, [...LIST_OPTIONS, 'kind']],
+      listQueues: ['asyncRead', 1, LIST_OPTIONS],
+      forceRelease: ['async', 3, [...CALL_OPTIONS, 'kind']],
+      election: ['sync', 1],
+      semaphore: ['sync', 2],
+      queue: ['sync', 2, RETRY_OPTIONS],
+      verify: ['asyncRead', 2, CALL_OPTIONS],
+    });
     defineCustomInspect(this, (it) => ({ prefix: it.#view.prefixText }));
   }
 
@@ -72,7 +90,6 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
    * @param prefix - The prefix, including any separator such as `/`. Returned keys do not include it.
    */
   namespace(prefix: Key): Namespace<In, Out> {
-    checkArgumentCount(arguments, 1);
     return new Namespace(this.#context, this.#view.withPrefix(prefix));
   }
 
@@ -87,7 +104,6 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
    * ```
    */
   override withCodec<NewIn, NewOut>(codec: Codec<NewIn, NewOut>): Namespace<NewIn, NewOut> {
-    checkArgumentCount(arguments, 1);
     return new Namespace(this.#context, this.#view.withCodec(checkCodec(codec)));
   }
 
@@ -107,7 +123,6 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
    * ```
    */
   withTimeout(timeoutMs: number): Namespace<In, Out> {
-    checkArgumentCount(arguments, 1);
     return new Namespace({ ...this.#context, calls: this.#context.calls.withTimeout(timeoutMs) }, this.#view);
   }
 
@@ -133,8 +148,6 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
    * - `TOO_MANY_LEASES` if the client's principal has reached its lease quota.
    */
   async lease(options: GrantOptions): Promise<Lease> {
-    checkArgumentCount(arguments, 1);
-    checkOptionNames('grant', options);
     const { calls, renewer } = this.#context;
     const lease = await renewer.grant(calls.withLimits(options));
     lease.onUnobservedLoss = calls.driver.warn;
@@ -159,7 +172,6 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
    * @throws `PERMISSION_DENIED`, or another error that a retry cannot fix.
    */
   async keepRegistered(key: Key, value: In, options: RegistrationOptions = NO_OPTIONS): Promise<void> {
-    checkArgumentCount(arguments, 3);
     await keepRegistered(this.#context, this.#view.key(key), this.#view.value(value), options);
   }
 
@@ -184,7 +196,6 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
    * ```
    */
   async lock(name: string, options: LockOptions = NO_OPTIONS): Promise<LockHandle> {
-    checkArguments('hold', arguments, 2);
     return await lock(this.#context, this.#view.fullName('lock', name), options);
   }
 
@@ -197,7 +208,6 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
    * @throws `TOO_MANY_LEASES` if the client's principal has reached its lease quota.
    */
   async tryLock(name: string, options: LockOptions = NO_OPTIONS): Promise<LockHandle | undefined> {
-    checkArguments('hold', arguments, 2);
     return await tryLock(this.#context, this.#view.fullName('lock', name), options);
   }
 
@@ -218,7 +228,6 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
     work: (lock: LockHandle) => Result | Promise<Result>,
     options: LockOptions = NO_OPTIONS,
   ): Promise<Result> {
-    checkArguments('hold', arguments, 3);
     return await withLock(this.#context, this.#view.fullName('lock', name), work, options);
   }
 
@@ -229,8 +238,7 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
    * @param options - The timeout and abort signal.
    */
   async lockStatus(name: string, options: CallOptions = NO_OPTIONS): Promise<LockStatus> {
-    const given = optionsOfRead('call', options);
-    return await lockStatus(this.#context, this.#view.fullName('lock', name), given);
+    return await lockStatus(this.#context, this.#view.fullName('lock', name), options);
   }
 
   /**
@@ -239,7 +247,6 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
    * @param options - The name prefix and the page. Set `kind` to list elections or semaphores instead.
    */
   async listLocks(options: ListOptions & LockKindOption = NO_OPTIONS): Promise<ListPage<LockSummary>> {
-    checkOptionNames('listLocks', options);
     return await listLocks(this.#context, this.#view, options);
   }
 
@@ -249,7 +256,6 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
    * @param options - The name prefix and the page.
    */
   async listQueues(options: ListOptions = NO_OPTIONS): Promise<ListPage<QueueSummary>> {
-    checkOptionNames('list', options);
     return await listQueues(this.#context, this.#view, options);
   }
 
@@ -267,7 +273,6 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
     token: number,
     options: CallOptions & LockKindOption = NO_OPTIONS,
   ): Promise<boolean> {
-    checkArguments('forceRelease', arguments, 3);
     return await forceRelease(this.#context, this.#view, { name, token }, options);
   }
 
@@ -277,7 +282,6 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
    * @param name - The name of the election, relative to the namespace.
    */
   election(name: string): Election<In, Out> {
-    checkArgumentCount(arguments, 1);
     return new Election(this.#context, this.#view.fullName('election', name), this.#view.codec);
   }
 
@@ -290,7 +294,6 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
    *   number.
    */
   semaphore(name: string, permits: number): Semaphore {
-    checkArgumentCount(arguments, 2);
     return new Semaphore(this.#context, this.#view.fullName('semaphore', name), permits);
   }
 
@@ -301,7 +304,6 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
    * @param options - The default retry policy of the jobs that this handle pushes or processes.
    */
   queue(name: string, options: RetryOptions = {}): Queue<In, Out> {
-    checkArguments('queue', arguments, 2);
     return new Queue(this.#context, this.#view.fullName('queue', name), this.#view, options);
   }
 

@@ -22,23 +22,7 @@ const CALLER_FRAME_COUNT = 2;
 
 const thrownByApplication = new WeakSet<QuorateError>();
 
-/**
- * Makes all methods of a public class report their callers, when they reject or when a loop over their result
- * throws. Call it in a `static` block. `except` lists the methods that return the application's own promises.
- */
-export function reportCallers<T extends object>(
-  type: { readonly name: string; readonly prototype: T },
-  except: readonly (keyof T)[] = [],
-): void {
-  for (const key of Reflect.ownKeys(type.prototype)) {
-    if (key === 'constructor' || except.some((each) => each === key)) continue;
-    const method: unknown = Object.getOwnPropertyDescriptor(type.prototype, key)?.value;
-    const call = typeof key === 'string' ? `${type.name}.${key}` : type.name;
-    if (isMethod(method)) Reflect.set(type.prototype, key, reportingCaller(call, method));
-  }
-}
-
-/** Does the same for one promise. `call` names the function that returns it. */
+/** Makes one promise report its caller. `call` names the function that returns it. */
 export function withCallerStack<T>(call: string, promise: Promise<T>): Promise<T> {
   return promise.catch(rethrowWithCaller(call));
 }
@@ -52,27 +36,22 @@ export function fromApplication(thrown: unknown): unknown {
   return thrown;
 }
 
-/** Returns a method that reports its caller, when it rejects or when a loop over its result throws. */
-export function reportingCaller<This>(call: string, method: Method<This>): Method<This> {
+/**
+ * Returns a function that makes any result of the method `call` report its caller, when the result rejects or
+ * when a loop over it throws.
+ */
+export function callerReporter(call: string): (result: unknown) => unknown {
   const rethrow = rethrowWithCaller(call);
-  function reporting(this: This, ...args: unknown[]): unknown {
-    const result = method.apply(this, args);
+  return function report(result): unknown {
     if (typeof result !== 'object' || result === null) return result;
     if ('catch' in result && isMethod(result.catch)) return result.catch(rethrow);
     // Replacing `next` on one array iterator would make V8 drop its fast paths for all of them.
-    if (Symbol.iterator in result) return result;
-    if ('next' in result && isMethod(result.next)) {
-      result.next = reportingCaller(call, result.next);
-    } else if (Symbol.asyncIterator in result && Object.hasOwn(result, Symbol.asyncIterator)) {
-      const iterate = result[Symbol.asyncIterator];
-      if (isMethod(iterate)) result[Symbol.asyncIterator] = reportingCaller(call, iterate);
+    if ('next' in result && isMethod(result.next) && !(Symbol.iterator in result)) {
+      const { next } = result;
+      result.next = (...args: unknown[]): unknown => report(next.apply(result, args));
     }
     return result;
-  }
-  return Object.defineProperties(reporting, {
-    name: { value: method.name },
-    length: { value: method.length },
-  });
+  };
 }
 
 function rethrowWithCaller(call: string): (error: unknown) => never {

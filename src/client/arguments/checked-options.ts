@@ -4,7 +4,6 @@
  */
 import { MAX_TIMER_MS } from '../../base/clock.ts';
 import { findInvisibleText } from '../../base/misleading-text.ts';
-import { checkArgumentCount } from '../../input/extra-arguments.ts';
 import { trimFileValue } from '../../input/trim-file-value.ts';
 import { encoder } from '../../wire/bytes/text-coders.ts';
 import { DEFAULT_TIMEOUT_MS, MAX_TTL_MS } from '../../wire/defaults.ts';
@@ -58,58 +57,24 @@ export const PUT_OPTIONS = [
   'sequential',
 ] as const;
 export const DELETE_OPTIONS = ['ifPresent', 'ifRevision', 'ifVersion', 'returnPrevious', 'fence'] as const;
-const RETRY_OPTIONS = ['maxAttempts', 'backoffMs', 'maxBackoffMs'] as const;
+export const RETRY_OPTIONS = ['maxAttempts', 'backoffMs', 'maxBackoffMs'] as const;
 export const SCHEDULE_OPTIONS = [...RETRY_OPTIONS, 'type'] as const;
 export const JOB_OPTIONS = [...SCHEDULE_OPTIONS, 'delayMs', 'runAt', 'dedupId', 'dedupMs'] as const;
-
-const OPTION_NAMES = {
-  call: CALL_OPTIONS,
-  read: READ_OPTIONS,
-  scan: [...READ_OPTIONS, ...REVISION_BOUNDS, 'after', 'limit', 'reverse', 'keysOnly'],
-  count: [...READ_OPTIONS, ...REVISION_BOUNDS],
-  put: [...CALL_OPTIONS, ...PUT_OPTIONS],
-  increment: [...CALL_OPTIONS, 'fence', 'ttlMs'],
-  touch: [...CALL_OPTIONS, 'fence', 'ttlMs'],
-  grant: [...CALL_OPTIONS, 'ttlMs', 'id'],
-  delete: [...CALL_OPTIONS, ...DELETE_OPTIONS],
-  history: [...CALL_OPTIONS, 'limit', 'maxRevision'],
-  list: [...CALL_OPTIONS, 'prefix', 'after', 'limit'],
-  listLocks: [...CALL_OPTIONS, 'prefix', 'after', 'limit', 'kind'],
-  forceRelease: [...CALL_OPTIONS, 'kind'],
-  revert: [...CALL_OPTIONS, 'ifRevision', 'fence'],
-  hold: [...CALL_OPTIONS, 'ttlMs', 'label'],
-  keepRegistered: ['ttlMs', 'signal', 'onError'],
-  campaign: [...CALL_OPTIONS, 'ttlMs'],
-  queue: RETRY_OPTIONS,
-  push: [...CALL_OPTIONS, ...JOB_OPTIONS, 'fence'],
-  schedule: [...CALL_OPTIONS, ...SCHEDULE_OPTIONS],
-  fail: [...CALL_OPTIONS, 'retry'],
-  giveBack: [...CALL_OPTIONS, 'delayMs'],
-  jobBatches: [...CALL_OPTIONS, 'onProgress'],
-  purge: [...CALL_OPTIONS, 'onProgress', 'status'],
-  listJobs: [...CALL_OPTIONS, 'status', 'after'],
-  work: ['concurrency', 'signal', 'jobTimeoutMs', 'onError', 'ttlMs', 'label'],
-  watch: [...CALL_OPTIONS, 'from', 'filter', 'previous', 'progress'],
-  cache: [...CALL_OPTIONS, 'confirmMs', 'onError'],
-  changes: ['signal'],
-  transact: [...CALL_OPTIONS, 'maxAttempts', 'fence'],
-  connect: [
-    ...CALL_OPTIONS,
-    'tls',
-    'accessToken',
-    'user',
-    'password',
-    'lazy',
-    'discover',
-    'retry',
-    'sessions',
-    'clusterId',
-    'clientName',
-  ],
-} as const;
-
-/** A row of that table, or the names themselves for a call that the browser's entry point lacks. */
-type OptionKind = keyof typeof OPTION_NAMES | readonly string[];
+export const GRANT_OPTIONS = [...CALL_OPTIONS, 'ttlMs', 'id'] as const;
+export const LOCK_OPTIONS = [...CALL_OPTIONS, 'ttlMs', 'label'] as const;
+export const CONNECT_OPTIONS = [
+  ...CALL_OPTIONS,
+  'tls',
+  'accessToken',
+  'user',
+  'password',
+  'lazy',
+  'discover',
+  'retry',
+  'sessions',
+  'clusterId',
+  'clientName',
+] as const;
 
 /** The cursor of a first page, and the value of a step or comparison, which its codec checks. */
 const NULLABLE_FIELDS: ReadonlySet<string> = new Set(['after', 'value']);
@@ -120,32 +85,11 @@ const MAX_NAME_LENGTH = 256;
 const TOKEN_PATTERN = /^[\w-]{1,256}$/u;
 
 /**
- * Checks the `arguments` of a write with `count` parameters, the last of which is an optional options object.
- * An extra argument is an error, because it may be a condition or a fencing token. Reads do not count their
- * arguments.
+ * Whether a value can be the index that `Array.map` and libraries such as `p-map` pass to their callback after
+ * the element, which is where a read has its options.
  */
-export function checkArguments(kind: OptionKind, args: IArguments, count: number): void {
-  if (args[count - 1] !== undefined) checkOptionNames(kind, args[count - 1]);
-  checkArgumentCount(args, count);
-}
-
-/**
- * Returns empty options in place of an index. `Array.map` and libraries such as `p-map` pass one to their
- * callback after the element, which is where a read has its options.
- */
-export function withoutIndex<T extends object>(options: T): Partial<T> {
-  return isIndex(options) ? {} : options;
-}
-
 export function isIndex(value: unknown): boolean {
   return Number.isInteger(value) && Number(value) >= 0;
-}
-
-/** Checks the option names of a read that may be the callback of `map`, and returns the options to use. */
-export function optionsOfRead<T extends object>(kind: OptionKind, options: T): Partial<T> {
-  const given = withoutIndex(options);
-  checkOptionNames(kind, given);
-  return given;
 }
 
 /**
@@ -157,11 +101,13 @@ export function checkReadHasNoOptions(extra: unknown): void {
   if (name !== undefined) throw invalidArgumentError(`unknown option "${name}"; this method has no options`);
 }
 
-export function checkOptionNames(kind: OptionKind, options: unknown): void {
-  const names = namesOf(kind);
-  checkIsObject(options, kind);
-  if (isBuiltIn(options)) {
-    throw invalidArgumentError(`options must be an object with any of ${names.join(', ')}, not ${BUILT_INS}`);
+export function checkOptionNames(names: readonly string[], options: unknown): void {
+  const isObject = typeof options === 'object' && options !== null;
+  if (!isObject || isBuiltIn(options)) {
+    // Text in the place of the options of `connect` is probably a password or a token.
+    const isSecret = names === CONNECT_OPTIONS && typeof options === 'string';
+    const given = isObject ? BUILT_INS : isSecret ? 'a string' : describeValue(options);
+    throw invalidArgumentError(`options must be an object with any of ${names.join(', ')}, not ${given}`);
   }
   for (const name of Object.keys(options)) {
     if (!names.includes(name)) {
@@ -175,18 +121,6 @@ export function checkOptionNames(kind: OptionKind, options: unknown): void {
 function checkNotNull(fields: object, name: string): void {
   if (Reflect.get(fields, name) !== null || NULLABLE_FIELDS.has(name)) return;
   throw invalidArgumentError(`"${name}" must have a value or be omitted, not null`);
-}
-
-/**
- * Throws unless `options` is an object. If `kind` is given, the error message lists the valid option names
- * for that kind of call.
- */
-function checkIsObject(options: unknown, kind: OptionKind | null): asserts options is object {
-  if (typeof options === 'object' && options !== null) return;
-  const like = kind === null ? 'such as { timeoutMs: 1000 }' : `with any of ${namesOf(kind).join(', ')}`;
-  // Text in the place of the options of `connect` is probably a password or a token.
-  const given = kind === 'connect' && typeof options === 'string' ? 'a string' : describeValue(options);
-  throw invalidArgumentError(`options must be an object ${like}, not ${given}`);
 }
 
 /**
@@ -211,7 +145,6 @@ export function toTimeoutAndSignal(
   options: CallOptions,
   inherited: TimeoutAndSignal = { timeoutMs: DEFAULT_TIMEOUT_MS, signal: undefined },
 ): TimeoutAndSignal {
-  checkIsObject(options, null);
   const { timeoutMs, signal } = options;
   if (signal !== undefined && !isSignal(signal)) {
     throw invalidArgumentError(`signal must be an AbortSignal, not ${describeValue(signal)}`);
@@ -275,7 +208,7 @@ export interface CheckedConnectOptions {
 
 /** `urlLogin` is the `NAME` or `NAME:PASSWORD` of the URL. */
 export function checkConnectOptions(options: ConnectOptions, urlLogin?: string): CheckedConnectOptions {
-  checkOptionNames('connect', options);
+  checkOptionNames(CONNECT_OPTIONS, options);
   const clientName = options.clientName ?? CLIENT_NAME;
   if (typeof clientName !== 'string' || clientName.length > MAX_NAME_LENGTH) {
     throw invalidArgumentError(`clientName must be a string of at most ${MAX_NAME_LENGTH} characters`);
@@ -519,8 +452,4 @@ export interface TimeoutAndSignal {
   readonly [RESTARTS_ON_PROGRESS]?: true;
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
-}
-
-function namesOf(kind: OptionKind): readonly string[] {
-  return typeof kind === 'string' ? OPTION_NAMES[kind] : kind;
 }

@@ -9,10 +9,10 @@
  * - An error shows the caller (caller-stack.ts).
  */
 import { checkArgumentCount, checkNoOptions } from '../../input/extra-arguments.ts';
-import { isMethod, type Method, reportingCaller } from './caller-stack.ts';
+import { callerReporter, isMethod, type Method } from './caller-stack.ts';
 import { checkOptionNames, checkReadHasNoOptions, isIndex } from './checked-options.ts';
 
-/** A `generator` and a `scan` are reads too. A `scan` starts anew with each loop over its result. */
+/** A `generator` and a `scan` are reads that return an iterator. A `scan` runs anew for each loop. */
 type Kind = 'sync' | 'syncRead' | 'async' | 'asyncRead' | 'generator' | 'scan';
 
 type KindOf<Result> = [Result] extends [Promise<unknown>]
@@ -59,20 +59,23 @@ export function defineMethods<T extends object, Inherited extends keyof T = neve
 ): void {
   for (const key of Reflect.ownKeys(prototype)) {
     const method: unknown = Object.getOwnPropertyDescriptor(prototype, key)?.value;
-    const row: Row | null = Reflect.get(table, key);
-    if (key === 'constructor' || row === null || !isMethod(method)) continue;
+    const isNamed = typeof key === 'string';
     // Only the language calls the methods that are named by symbols, such as `Symbol.asyncDispose`.
-    const entry =
-      typeof key === 'symbol'
-        ? reportingCaller(className, method)
-        : reportingCaller(`${className}.${key}`, checkingCall(key, method, row, guard));
+    const row: Row | null = isNamed ? Reflect.get(table, key) : ['syncRead', 0];
+    if (key === 'constructor' || row === null || !isMethod(method)) continue;
+    const report = callerReporter(isNamed ? `${className}.${key}` : className);
+    const entry = toEntry(method, row, report, guard);
     const signature = { name: { value: method.name }, length: { value: method.length } };
     Reflect.set(prototype, key, Object.defineProperties(entry, signature));
   }
 }
 
-function checkingCall<T>(name: string, method: Method<T>, row: Row, guard?: TransactGuard<T>): Method<T> {
-  const [kind, count, options, inTransact] = row;
+function toEntry<T>(
+  method: Method<T>,
+  [kind, count, options, inTransact]: Row,
+  report: (result: unknown) => unknown,
+  guard?: TransactGuard<T>,
+): Method<T> {
   const isRead = kind !== 'sync' && kind !== 'async';
   const hasRequiredOptions = method.length === count;
 
@@ -92,11 +95,11 @@ function checkingCall<T>(name: string, method: Method<T>, row: Row, guard?: Tran
   function enter(this: T, ...args: unknown[]): unknown {
     try {
       checkArguments(args);
-      if (inTransact !== undefined) guard?.(this, name, inTransact);
-      return method.apply(this, args);
+      if (inTransact !== undefined) guard?.(this, method.name, inTransact);
+      return report(method.apply(this, args));
     } catch (error) {
       if (kind.startsWith('sync')) throw error;
-      return kind.startsWith('async') ? Promise.reject(error) : failingLoop(error);
+      return report(kind.startsWith('async') ? Promise.reject(error) : failingLoop(error));
     }
   }
 

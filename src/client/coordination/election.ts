@@ -1,12 +1,12 @@
 import { MAX_TIMER_MS } from '../../base/clock.ts';
-import { checkNoOptions } from '../../input/extra-arguments.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { describeWaitQueue, parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
-import { fromApplication, reportCallers } from '../arguments/caller-stack.ts';
-import { checkArguments, checkFunction, checkOptionNames } from '../arguments/checked-options.ts';
+import { fromApplication } from '../arguments/caller-stack.ts';
+import { CALL_OPTIONS, checkFunction, READ_OPTIONS } from '../arguments/checked-options.ts';
 import type { Codec } from '../arguments/codec.ts';
 import type { Entry } from '../arguments/entry.ts';
 import { ROOT_KEYSPACE_VIEW } from '../arguments/keyspace-view.ts';
+import { defineMethods } from '../arguments/methods.ts';
 import type { CallOptions, ReadOptions } from '../arguments/options.ts';
 import { defineCustomInspect } from '../arguments/print.ts';
 import type { DecodedValue, Value } from '../arguments/values.ts';
@@ -33,6 +33,7 @@ export type CampaignOptions = Omit<LockOptions, 'label'>;
  * little load.
  */
 const CAMPAIGN_AGAIN_MS = 500;
+const CAMPAIGN_OPTIONS = [...CALL_OPTIONS, 'ttlMs'] as const;
 
 /**
  * A leader election among clients, returned by `db.election`. Most applications only need its `lead` method.
@@ -51,7 +52,12 @@ export class Election<In = Value, Out = DecodedValue<In>> {
   readonly #values: Keyspace<In, Out>;
 
   static {
-    reportCallers(this);
+    defineMethods(this, {
+      campaign: ['async', 2, CAMPAIGN_OPTIONS],
+      lead: ['async', 3, CAMPAIGN_OPTIONS],
+      leader: ['asyncRead', 1, READ_OPTIONS],
+      observe: ['generator', 1, CALL_OPTIONS],
+    });
     defineCustomInspect(this, (it) => ({ name: parseWaitQueue(it.#waitQueue)?.name }));
   }
 
@@ -74,7 +80,6 @@ export class Election<In = Value, Out = DecodedValue<In>> {
    * - `TOO_MANY_LEASES` if the client's principal has reached its lease quota.
    */
   async campaign(value: In, options: CampaignOptions = {}): Promise<Leadership<In>> {
-    checkArguments('campaign', arguments, 2);
     return await this.#campaign(value, options);
   }
 
@@ -129,7 +134,6 @@ export class Election<In = Value, Out = DecodedValue<In>> {
     work: (leadership: Leadership<In>, signal: AbortSignal) => unknown,
     options: CampaignOptions = {},
   ): Promise<void> {
-    checkArguments('campaign', arguments, 3);
     checkFunction('the second argument of lead', work);
     const { calls, renewer } = this.#context;
     const wasClosed = calls.driver.isClosed;
@@ -220,7 +224,6 @@ export class Election<In = Value, Out = DecodedValue<In>> {
    * @param options - The consistency level and the revision to read.
    */
   async leader(options: ReadOptions = {}): Promise<Entry<Out> | undefined> {
-    checkOptionNames('read', options);
     return await namedCall(this.#context.calls, 'leader', this.#waitQueue, this.#firstCandidate(options));
   }
 
@@ -245,7 +248,6 @@ export class Election<In = Value, Out = DecodedValue<In>> {
   async *observe(
     options: Pick<WatchOptions, 'timeoutMs' | 'signal'> = {},
   ): AsyncGenerator<Entry<Out> | undefined, void, undefined> {
-    checkOptionNames('call', options);
     // The timeout applies only to the first watch.
     const resumed = untraced({ ...options, timeoutMs: MAX_TIMER_MS });
     let yielded: { readonly leader: Entry<Out> | undefined } | null = null;
@@ -288,7 +290,10 @@ export class Leadership<In = Value> extends LockHandle {
   readonly #values: Pick<Keyspace<In, unknown>, 'put'>;
 
   static {
-    reportCallers(this);
+    defineMethods<Leadership<unknown>, keyof LockHandle>(this, {
+      proclaim: ['async', 2, CALL_OPTIONS],
+      resign: ['async', 0],
+    });
   }
 
   /** Applications call `campaign` instead. @internal */
@@ -306,7 +311,6 @@ export class Leadership<In = Value> extends LockHandle {
    * @throws `FENCED` if this client is no longer the leader.
    */
   async proclaim(value: In, options: CallOptions = {}): Promise<void> {
-    checkArguments('call', arguments, 2);
     const sequentialKey = sequentialKeyText(this.waitQueue, this.token);
     const terms = { ...this.#context.calls.limits(untraced(options)), keepLease: true, fence: this };
     const written = this.#values.put(sequentialKey, value, terms);
@@ -315,7 +319,6 @@ export class Leadership<In = Value> extends LockHandle {
 
   /** Gives up the leadership, and ends the `lead` call that it belongs to. An alias of `release`. */
   async resign(): Promise<void> {
-    checkNoOptions(arguments[0]);
     await this.release();
   }
 }

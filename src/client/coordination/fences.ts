@@ -3,11 +3,11 @@
  * lock.
  */
 import type { FencedPrefixWithCreator } from '../../wire/messages/client-protocol.ts';
-import { reportCallers } from '../arguments/caller-stack.ts';
-import { checkArguments, checkOptionNames, optionsOfRead } from '../arguments/checked-options.ts';
+import { CALL_OPTIONS } from '../arguments/checked-options.ts';
 import { toFence, toWaitQueuePrefix } from '../arguments/fence.ts';
 import { type Key, keyText } from '../arguments/keys.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
+import { defineMethods } from '../arguments/methods.ts';
 import type { CallOptions, LockIdentifier, LockToken } from '../arguments/options.ts';
 import type { RequestSender } from '../requests/request-sender.ts';
 import { checkNotAborted, unwrapReadResponse, unwrapWriteResponse } from '../requests/responses.ts';
@@ -44,7 +44,12 @@ export class Fences {
   readonly #view: KeyspaceView<never, unknown>;
 
   static {
-    reportCallers(this);
+    defineMethods(this, {
+      set: ['async', 3, CALL_OPTIONS],
+      remove: ['async', 2, CALL_OPTIONS],
+      list: ['generator', 1, CALL_OPTIONS],
+      verify: ['asyncRead', 2, CALL_OPTIONS],
+    });
   }
 
   /** Applications use `db.fences` instead. @internal */
@@ -64,7 +69,6 @@ export class Fences {
    * @throws `TOO_MANY_FENCES` if the client's principal has reached its quota of fenced prefixes.
    */
   async set(prefix: Key, waitQueue: LockIdentifier, options: CallOptions = NO_OPTIONS): Promise<void> {
-    checkArguments('call', arguments, 3);
     const operation = {
       type: 'fenceSet',
       prefix: this.#view.key(prefix),
@@ -81,7 +85,6 @@ export class Fences {
    * @returns `false` if the prefix had no fence.
    */
   async remove(prefix: Key, options: CallOptions = NO_OPTIONS): Promise<boolean> {
-    checkArguments('call', arguments, 2);
     const operation = { type: 'fenceRemove', prefix: this.#view.key(prefix) } as const;
     return unwrapWriteResponse('fenceRemove', await this.#calls.write(options, operation)).removed;
   }
@@ -92,7 +95,6 @@ export class Fences {
    * @param options - The timeout and abort signal.
    */
   async *list(options: CallOptions = NO_OPTIONS): AsyncGenerator<FencedPrefixInfo, void, undefined> {
-    checkOptionNames('call', options);
     let after: Uint8Array | null = null;
     for (;;) {
       const response = await this.#calls.read(options, () => ({ type: 'fenceList', after }));
@@ -114,8 +116,7 @@ export class Fences {
    * @internal
    */
   async verify(grant: LockToken, options: CallOptions = NO_OPTIONS): Promise<VerifyResult> {
-    const given = optionsOfRead('call', options);
-    const response = await this.#calls.read(given, () => ({
+    const response = await this.#calls.read(options, () => ({
       type: 'fenceVerify',
       ...toFence(grant, this.#view),
     }));

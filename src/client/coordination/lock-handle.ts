@@ -1,9 +1,8 @@
 /** The handle for anything that a client can acquire: a lock, a leadership or a semaphore permit. */
 
-import { checkNoOptions } from '../../input/extra-arguments.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
 import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
-import { reportCallers } from '../arguments/caller-stack.ts';
+import { defineMethods } from '../arguments/methods.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import { defineCustomInspect } from '../arguments/print.ts';
 import type { Value } from '../arguments/values.ts';
@@ -80,7 +79,9 @@ export class LockHandle implements AsyncDisposable {
   #released: Promise<void> | null = null;
 
   static {
-    reportCallers(this);
+    defineMethods(this, {
+      release: ['async', 0],
+    });
     defineCustomInspect(this, (it) => {
       const { kind = 'lock', name = it.waitQueue } = parseWaitQueue(it.waitQueue) ?? {};
       const state = it.#lease.checkLost() ? 'lost' : it.#released === null ? 'held' : 'released';
@@ -130,7 +131,6 @@ export class LockHandle implements AsyncDisposable {
    * lock is released when its lease expires.
    */
   async release(): Promise<void> {
-    checkNoOptions(arguments[0]);
     this.#beforeRelease?.();
     this.#stopMonitoring();
     // Always revoke the lease: even if this client considers it lost, it may still exist in the cluster. A

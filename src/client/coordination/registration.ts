@@ -2,7 +2,7 @@
 import { exponentialBackoffMs, withEqualJitter } from '../../base/backoff.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { Operation } from '../../wire/messages/client-protocol.ts';
-import { checkFunction, checkOptionNames } from '../arguments/checked-options.ts';
+import { checkFunction } from '../arguments/checked-options.ts';
 import { keyText } from '../arguments/keys.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
@@ -59,7 +59,6 @@ export async function keepRegistered(
   value: Uint8Array,
   options: RegistrationOptions,
 ): Promise<void> {
-  checkOptionNames('keepRegistered', options);
   const { onError = (error) => context.calls.driver.warn(error) } = options;
   checkFunction('onError', onError);
   // Copy the bytes, because the caller may change them before they are written again.

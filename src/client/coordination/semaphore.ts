@@ -7,9 +7,9 @@
  *   ~semaphore/exports#next/0000000000000061   waits for 57
  */
 import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
-import { reportCallers } from '../arguments/caller-stack.ts';
-import { checkArguments, checkInteger } from '../arguments/checked-options.ts';
+import { checkInteger, LOCK_OPTIONS } from '../arguments/checked-options.ts';
 import { VIEW_PROPERTY } from '../arguments/keyspace-view.ts';
+import { defineMethods } from '../arguments/methods.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import { defineCustomInspect } from '../arguments/print.ts';
 import { toTxn } from '../keyspace/txn-encode.ts';
@@ -50,7 +50,9 @@ export class Semaphore {
   readonly #next: string;
 
   static {
-    reportCallers(this);
+    defineMethods(this, {
+      acquire: ['async', 1, LOCK_OPTIONS],
+    });
     defineCustomInspect(this, (it) => ({ name: parseWaitQueue(it.#waitQueue)?.name, permits: it.#permits }));
   }
 
@@ -73,7 +75,6 @@ export class Semaphore {
    * - `TOO_MANY_LEASES` if the client's principal has reached its lease quota.
    */
   async acquire(options: LockOptions = {}): Promise<LockHandle> {
-    checkArguments('hold', arguments, 1);
     return await acquireWithLease(this.#context, 'acquire', this.#waitQueue, options, {
       join: ({ lease, label }, limits) => this.#takeOrJoin(lease, label, limits),
       acquire: async (first, attempt) => {

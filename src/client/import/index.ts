@@ -2,9 +2,11 @@
  * `quorate-kv/import`: writes many keys at once. It has its own entry point, because few applications need it,
  * and every web page would have to load a method of the client.
  */
+
+import { checkArgumentCount } from '../../input/extra-arguments.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
 import { withCallerStack } from '../arguments/caller-stack.ts';
-import { CALL_OPTIONS, checkArguments } from '../arguments/checked-options.ts';
+import { CALL_OPTIONS, checkOptionNames } from '../arguments/checked-options.ts';
 import { IDENTITY_CODEC } from '../arguments/codec.ts';
 import { VIEW_PROPERTY } from '../arguments/keyspace-view.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
@@ -39,11 +41,11 @@ export async function importKeys<In, Out>(
   entries: ImportEntries<NoInfer<In>>,
   options: ImportOptions = {},
 ): Promise<ImportResult> {
-  checkArguments(
+  checkOptionNames(
     [...CALL_OPTIONS, 'prune', 'allowEmpty', 'ifAbsent', 'dryRun', 'onProgress', 'fence'],
-    arguments,
-    3,
+    options,
   );
+  checkArgumentCount(arguments, 3);
   const view = keys?.[VIEW_PROPERTY];
   if (view === undefined) throw invalidArgumentError('importKeys requires a client or a namespace');
   const maxRequestBytes = (): number => view.limits.maxRequestBytes ?? Infinity;

@@ -8,23 +8,19 @@
  *    for the conflicting calls of this client (transaction-turns.ts), or else for a backoff.
  */
 import { sumBy } from '../../base/sum.ts';
-import { checkArgumentCount } from '../../input/extra-arguments.ts';
 import { isBytes } from '../../wire/bytes/is-bytes.ts';
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import type { Compare, KeyRange, KvRecord, ScanQuery } from '../../wire/messages/client-protocol.ts';
-import { fromApplication, reportCallers } from '../arguments/caller-stack.ts';
+import { fromApplication } from '../arguments/caller-stack.ts';
 import type { TimeoutAndSignal } from '../arguments/checked-options.ts';
 import {
   checkAmount,
   checkArray,
-  checkNoUnknownFields,
-  checkReadHasNoOptions,
   checkScanOptions,
   JOB_OPTIONS,
   SCHEDULE_OPTIONS,
   toLifetimeFields,
   toTtlField,
-  withoutIndex,
 } from '../arguments/checked-options.ts';
 import type { CronSpec } from '../arguments/cron.ts';
 import type { DeleteRange } from '../arguments/delete-ranges.ts';
@@ -46,6 +42,7 @@ import {
 import type { Key } from '../arguments/keys.ts';
 import { compareKeys, keyBytes, keyText } from '../arguments/keys.ts';
 import type { HasKeyspaceView, KeyspaceView } from '../arguments/keyspace-view.ts';
+import { defineMethods } from '../arguments/methods.ts';
 import type { CounterTtlOption, LeaseOptions, PageOptions, TtlOptions } from '../arguments/options.ts';
 import type { Range } from '../arguments/ranges.ts';
 import type { DecodedValue, Value } from '../arguments/values.ts';
@@ -210,7 +207,20 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
   readonly #attempt: Attempt;
 
   static {
-    reportCallers(this);
+    defineMethods(this, {
+      in: ['sync', 1],
+      push: ['sync', 3, JOB_OPTIONS],
+      schedule: ['sync', 5, SCHEDULE_OPTIONS],
+      unschedule: ['sync', 2],
+      complete: ['sync', 1],
+      get: ['asyncRead', 1],
+      getMany: ['asyncRead', 1],
+      scan: ['scan', 2, ['after', 'limit', 'reverse']],
+      count: ['asyncRead', 1],
+      put: ['sync', 3, ['lease', 'keepLease', 'ttlMs', 'keepTtl']],
+      delete: ['sync', 1],
+      increment: ['sync', 3, ['ttlMs']],
+    });
   }
 
   /** Applications call `transact` instead. @internal */
@@ -226,7 +236,6 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
    * @throws `INVALID_ARGUMENT` if `keys` belongs to another client.
    */
   in<NewIn, NewOut>(keys: HasKeyspaceView<NewIn, NewOut>): Transaction<NewIn, NewOut> {
-    checkArgumentCount(arguments, 1);
     return new Transaction(this.#view.switchTo(keys), this.#attempt);
   }
 
@@ -240,8 +249,6 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
    */
   push<Payload>(queue: Pushable<Payload>, value: NoInfer<Payload>, options: JobOptions = {}): void {
     this.#attempt.checkOpen();
-    checkArgumentCount(arguments, 3);
-    checkNoUnknownFields('a push in a transaction', options, JOB_OPTIONS);
     const push = toPush(pushTargetOf(queue, this.#view), value, options);
     this.#attempt.pushes.push({ ...push, value: new Uint8Array(push.value) });
   }
@@ -265,8 +272,6 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
     options: ScheduledJobOptions = {},
   ): void {
     this.#attempt.checkOpen();
-    checkArgumentCount(arguments, 5);
-    checkNoUnknownFields('a schedule in a transaction', options, SCHEDULE_OPTIONS);
     this.#attempt.schedules.add(scheduleTargetOf(queue, this.#view).upsert(name, spec, value, options));
   }
 
@@ -278,7 +283,6 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
    */
   unschedule<Payload>(queue: Schedulable<Payload>, name: string): void {
     this.#attempt.checkOpen();
-    checkArgumentCount(arguments, 2);
     this.#attempt.schedules.add(scheduleTargetOf(queue, this.#view).remove(name));
   }
 
@@ -296,7 +300,6 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
    */
   complete(job: Completable): void {
     this.#attempt.checkOpen();
-    checkArgumentCount(arguments, 1);
     this.#attempt.jobs.add(completionTargetOf(job, this.#view));
   }
 
@@ -308,7 +311,6 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
    * @throws `INVALID_ARGUMENT` if this transaction has incremented the key.
    */
   async get(key: Key): Promise<Entry<Out> | undefined> {
-    checkReadHasNoOptions(arguments[1]);
     const [entry] = await this.getMany([key]);
     return entry;
   }
@@ -321,7 +323,6 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
    */
   async getMany(keys: readonly Key[]): Promise<readonly (Entry<Out> | undefined)[]> {
     this.#attempt.checkOpen();
-    checkReadHasNoOptions(arguments[1]);
     const texts = checkArray('keys', keys).map((key) => this.#storedName(key));
     const writes = texts.map((text) => this.#attempt.writes.get(text));
     const missing = [...new Set(texts.filter((_, index) => writes[index] === undefined))];
@@ -351,15 +352,8 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
    * @param options - The cursor, limit and order.
    * @throws `INVALID_ARGUMENT` if the loop reaches a key that this transaction has incremented.
    */
-  scan(range: Range, options: PageOptions = {}): AsyncIterable<Entry<Out>> {
-    // `map` passes an index and the array. A number alone was meant as a limit, and is rejected.
-    const given = arguments.length > 2 ? withoutIndex(options) : options;
-    return { [Symbol.asyncIterator]: () => this.#scan(range, given) };
-  }
-
-  async *#scan(range: Range, options: PageOptions): AsyncGenerator<Entry<Out>, void, undefined> {
+  async *scan(range: Range, options: PageOptions = {}): AsyncIterable<Entry<Out>> {
     this.#attempt.checkOpen();
-    checkNoUnknownFields('a scan in a transaction', options, ['after', 'limit', 'reverse']);
     const { limit, reverse } = checkScanOptions(options);
     const parts = this.#visibleParts(range).flatMap(
       (part) => this.#view.after(part, options.after, reverse) ?? [],
@@ -405,8 +399,6 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
    */
   async count(range: Range): Promise<number> {
     this.#attempt.checkOpen();
-    // `db.count` has options, none of which apply here.
-    checkReadHasNoOptions(arguments[1]);
     const counts = this.#visibleParts(range).map((part) => this.#attempt.count(part));
     return sumBy(await Promise.all(counts), (count) => count);
   }
@@ -424,8 +416,6 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
    * @throws `INVALID_ARGUMENT` if this transaction has incremented the key.
    */
   put(key: Key, value: In, options: LeaseOptions & TtlOptions = {}): void {
-    checkArgumentCount(arguments, 3);
-    checkNoUnknownFields('a put in a transaction', options, ['lease', 'keepLease', 'ttlMs', 'keepTtl']);
     toLifetimeFields(options);
     // Copy the value, because the caller may change it before the transaction is committed.
     const bytes = new Uint8Array(this.#view.value(value));
@@ -452,7 +442,6 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
    * ```
    */
   delete(target: Key | DeleteRange): void {
-    checkArgumentCount(arguments, 1);
     if (typeof target === 'string' || isBytes(target)) return this.#bufferWrite(target, { type: 'delete' });
     this.#attempt.checkOpen();
     for (const part of this.#view.partsToDelete(target)) this.#attempt.writes.deleteRange(part);
@@ -469,8 +458,6 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
    *   deletion of a range, its counters start from 0.
    */
   increment(key: Key, by: number | bigint = 1, options: CounterTtlOption = {}): void {
-    checkArgumentCount(arguments, 3);
-    checkNoUnknownFields('an increment in a transaction', options, ['ttlMs']);
     const { ttlMs } = toTtlField(options);
     const earlier = this.#attempt.writes.byKey.get(this.#storedName(key));
     if (earlier !== undefined && earlier.type !== 'increment') throw setAndIncrementError(key);

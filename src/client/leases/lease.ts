@@ -1,8 +1,8 @@
 import { MAX_TIMER_MS } from '../../base/clock.ts';
 import { DEFAULT_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { reportCallers } from '../arguments/caller-stack.ts';
-import { checkArguments, toTimeoutAndSignal } from '../arguments/checked-options.ts';
+import { CALL_OPTIONS, toTimeoutAndSignal } from '../arguments/checked-options.ts';
+import { defineMethods } from '../arguments/methods.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import { defineCustomInspect } from '../arguments/print.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
@@ -78,7 +78,15 @@ export class Lease implements AsyncDisposable {
   afterRevoke: ((deletedCount: number) => Promise<void>) | undefined;
 
   static {
-    reportCallers(this);
+    defineMethods(this, {
+      revoke: ['async', 1, CALL_OPTIONS],
+      toJSON: null,
+      explainLoss: null,
+      checkLost: null,
+      catchUp: null,
+      end: null,
+      abandon: null,
+    });
     defineCustomInspect(this, ({ id, ttlMs, remainingMs }) => ({
       id,
       ttlMs,
@@ -156,7 +164,6 @@ export class Lease implements AsyncDisposable {
    * @throws `LEASE_NOT_FOUND` if the lease has expired or was revoked.
    */
   async revoke(options: CallOptions = {}): Promise<number> {
-    checkArguments('call', arguments, 1);
     // A call with invalid options must leave the lease renewing.
     toTimeoutAndSignal(options);
     this.#stopRenewing();

@@ -1,21 +1,19 @@
 /** Implements `db.leases`, which grants, reads, renews and revokes leases by ID. */
 
-import { checkArgumentCount } from '../../input/extra-arguments.ts';
 import type { LeaseInfo, Operation } from '../../wire/messages/client-protocol.ts';
 import { errorFromFailure } from '../../wire/messages/failure-to-error.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import { withBigintJson } from '../arguments/bigint-json.ts';
-import { reportCallers } from '../arguments/caller-stack.ts';
 import {
-  checkArguments,
+  CALL_OPTIONS,
   checkDuration,
   checkInt64,
   checkInteger,
   checkLeaseId,
-  checkOptionNames,
-  optionsOfRead,
+  GRANT_OPTIONS,
 } from '../arguments/checked-options.ts';
 import { keyText } from '../arguments/keys.ts';
+import { defineMethods } from '../arguments/methods.ts';
 import type { CallOptions, GrantOptions } from '../arguments/options.ts';
 import type { RequestSender } from '../requests/request-sender.ts';
 import { checkNotAborted, unwrapReadResponse, unwrapWriteResponse } from '../requests/responses.ts';
@@ -66,7 +64,15 @@ export class Leases {
   readonly #calls: RequestSender;
 
   static {
-    reportCallers(this);
+    defineMethods(this, {
+      grant: ['async', 1, GRANT_OPTIONS],
+      renew: ['async', 2, CALL_OPTIONS],
+      revoke: ['async', 2, CALL_OPTIONS],
+      get: ['asyncRead', 2, CALL_OPTIONS],
+      limit: ['asyncRead', 1, CALL_OPTIONS],
+      setLimit: ['async', 2, CALL_OPTIONS],
+      list: ['generator', 1, CALL_OPTIONS],
+    });
   }
 
   /** Applications use `db.leases` instead. @internal */
@@ -83,8 +89,6 @@ export class Leases {
    * - `TOO_MANY_LEASES` if the client's principal has reached its lease quota.
    */
   async grant(options: GrantOptions): Promise<GrantedLease> {
-    checkArgumentCount(arguments, 1);
-    checkOptionNames('grant', options);
     // In the operation, 0 means that the cluster chooses the id.
     const id = options.id === undefined ? 0n : checkLeaseId('id', options.id);
     const ttlMs = checkDuration('ttlMs', options.ttlMs, 1);
@@ -101,7 +105,6 @@ export class Leases {
    * @throws `LEASE_NOT_FOUND` if the lease has expired or was revoked.
    */
   async renew(lease: bigint, options: CallOptions = NO_OPTIONS): Promise<number> {
-    checkArguments('call', arguments, 2);
     const operation: Operation = { type: 'leaseRenew', ids: [checkInt64('a lease', lease)] };
     const work = { kind: 'repeat', operation: encodeOperation(operation) } as const;
     const response = await this.#calls.driver.call(work, this.#calls.limits(options));
@@ -119,7 +122,6 @@ export class Leases {
    * @throws `LEASE_NOT_FOUND` if the lease has expired or was revoked.
    */
   async revoke(lease: bigint, options: CallOptions = NO_OPTIONS): Promise<number> {
-    checkArguments('call', arguments, 2);
     const response = await this.#calls.write(options, {
       type: 'leaseRevoke',
       id: checkInt64('a lease', lease),
@@ -136,9 +138,8 @@ export class Leases {
    * @returns The lease, or `undefined` if it does not exist.
    */
   async get(lease: bigint, options: CallOptions = NO_OPTIONS): Promise<LeaseDetails | undefined> {
-    const given = optionsOfRead('call', options);
     const query = { type: 'leaseInspect', id: checkInt64('a lease', lease), after: null } as const;
-    const { result } = unwrapReadResponse('leaseInspect', await this.#calls.read(given, () => query));
+    const { result } = unwrapReadResponse('leaseInspect', await this.#calls.read(options, () => query));
     return result.lease === null
       ? undefined
       : withBigintJson({ ...result.lease, keys: (result.keys ?? []).map(keyText) });
@@ -150,7 +151,6 @@ export class Leases {
    * @param options - The timeout and abort signal.
    */
   async limit(options: CallOptions = NO_OPTIONS): Promise<LeaseLimit> {
-    checkOptionNames('call', options);
     const response = await this.#calls.read(options, () => ({ type: 'leaseLimit' }));
     const { maxLeases, leaseCount } = unwrapReadResponse('leaseLimit', response).result;
     return { maxLeases, leaseCount };
@@ -164,7 +164,6 @@ export class Leases {
    * @param options - The timeout and abort signal.
    */
   async setLimit(maxLeases: number, options: CallOptions = NO_OPTIONS): Promise<void> {
-    checkArguments('call', arguments, 2);
     const operation: Operation = {
       type: 'leaseLimitSet',
       maxLeases: checkInteger('the limit', maxLeases, 1),
@@ -178,7 +177,6 @@ export class Leases {
    * @param options - The timeout and abort signal.
    */
   async *list(options: CallOptions = NO_OPTIONS): AsyncGenerator<LeaseState, void, undefined> {
-    checkOptionNames('call', options);
     let after: bigint | null = null;
     for (;;) {
       const response = await this.#calls.read(options, () => ({ type: 'leaseList', after, limit: 0 }));

@@ -4,8 +4,8 @@
 import type { SessionInfo } from '../../wire/messages/client-protocol.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import { withBigintJson } from '../arguments/bigint-json.ts';
-import { reportCallers } from '../arguments/caller-stack.ts';
-import { checkArguments, checkInt64, checkOptionNames } from '../arguments/checked-options.ts';
+import { CALL_OPTIONS, checkInt64 } from '../arguments/checked-options.ts';
+import { defineMethods } from '../arguments/methods.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import type { RequestSender } from '../requests/request-sender.ts';
 import { checkNotAborted, unwrapReadResponse, unwrapWriteResponse } from '../requests/responses.ts';
@@ -39,7 +39,10 @@ export class Sessions {
   readonly #calls: RequestSender;
 
   static {
-    reportCallers(this);
+    defineMethods(this, {
+      list: ['generator', 1, CALL_OPTIONS],
+      close: ['async', 2, CALL_OPTIONS],
+    });
   }
 
   /** Applications use `db.sessions` instead. @internal */
@@ -53,7 +56,6 @@ export class Sessions {
    * @param options - The timeout and abort signal.
    */
   async *list(options: CallOptions = NO_OPTIONS): AsyncGenerator<SessionState, void, undefined> {
-    checkOptionNames('call', options);
     let after: bigint | null = null;
     for (;;) {
       const response = await this.#calls.read(options, () => ({ type: 'sessionList', after, limit: 0 }));
@@ -81,7 +83,6 @@ export class Sessions {
    * @throws `SESSION_NOT_OWNED` if another principal opened the session.
    */
   async close(session: bigint, options: CallOptions = NO_OPTIONS): Promise<boolean> {
-    checkArguments('call', arguments, 2);
     const operation = encodeOperation({ type: 'sessionClose', id: checkInt64('a session', session) });
     const response = await this.#calls.driver.call(
       { kind: 'repeat', operation },

@@ -8,7 +8,7 @@ import {
   parseEndpoints,
   stripUrlCredentials,
 } from '../../wire/names/endpoints.ts';
-import { checkOptionNames } from '../arguments/checked-options.ts';
+import { CONNECT_OPTIONS, checkOptionNames } from '../arguments/checked-options.ts';
 import type { ConnectOptions } from '../arguments/options.ts';
 import { contextHasAddresses, type Environment } from './contexts.ts';
 
@@ -21,7 +21,7 @@ export function connectionFromEnvironment(
   env: Environment,
   options: ConnectOptions,
 ): readonly [url: string, options: ConnectOptions] {
-  checkOptionNames('connect', options);
+  checkOptionNames(CONNECT_OPTIONS, options);
   const url = endpointsOf(env);
   rejectOtherContext(env, url);
   const hasLogin =

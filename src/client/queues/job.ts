@@ -2,14 +2,14 @@
 import { QuorateError } from '../../wire/errors.ts';
 import type { JobState, JobStatus } from '../../wire/keys/queue-keys.ts';
 import { withBigintJson } from '../arguments/bigint-json.ts';
-import { reportCallers } from '../arguments/caller-stack.ts';
-import { checkArguments, checkBoolean } from '../arguments/checked-options.ts';
+import { CALL_OPTIONS, checkBoolean } from '../arguments/checked-options.ts';
 import type { Entry } from '../arguments/entry.ts';
 import { toFence } from '../arguments/fence.ts';
 import { jobIdFromKey } from '../arguments/job-ids.ts';
 import { COMPLETION_TARGET, type CompletionTarget, checkDelay } from '../arguments/job-options.ts';
 import { keyBytes } from '../arguments/keys.ts';
 import { VIEW_PROPERTY } from '../arguments/keyspace-view.ts';
+import { defineMethods } from '../arguments/methods.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import { defineCustomInspect } from '../arguments/print.ts';
 import type { CoordinationContext } from '../coordination/lock-handle.ts';
@@ -185,7 +185,15 @@ export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposab
   #completion: CompletionTarget | undefined;
 
   static {
-    reportCallers(this);
+    defineMethods<Job<unknown>, 'toJSON'>(
+      this,
+      {
+        done: ['async', 1, CALL_OPTIONS, 'tx.complete(job)'],
+        fail: ['async', 2, [...CALL_OPTIONS, 'retry']],
+        giveBack: ['async', 1, [...CALL_OPTIONS, 'delayMs']],
+      },
+      (job, method, replacement) => job.#calls.checkOutsideTransact(`job.${method}`, replacement),
+    );
     defineCustomInspect(this, ({ id, type, schedule, attempt, maxAttempts, lastError, entry }) => {
       return { id, type, schedule, attempt, maxAttempts, lastError, entry };
     });
@@ -254,8 +262,6 @@ export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposab
    * - `INVALID_ARGUMENT` if it is called inside `transact`, because the transaction could still fail.
    */
   async done(options: CallOptions = {}): Promise<void> {
-    checkArguments('call', arguments, 1);
-    this.#calls.checkOutsideTransact('job.done', 'tx.complete(job)');
     await this.#end({ outcome: 'done' }, options);
   }
 
@@ -268,7 +274,6 @@ export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposab
    * @throws `FENCED` if this worker no longer holds the job, or the attempt already has a different outcome.
    */
   async fail(error: unknown, options: CallOptions & { readonly retry?: boolean } = {}): Promise<void> {
-    checkArguments('fail', arguments, 2);
     const outcome = checkBoolean('retry', options.retry, true) ? 'failed' : 'dead';
     await this.#end({ outcome, error }, options);
   }
@@ -280,7 +285,6 @@ export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposab
    * @throws `FENCED` if this worker no longer holds the job, or the attempt already has a different outcome.
    */
   async giveBack(options: CallOptions & { readonly delayMs?: number } = {}): Promise<void> {
-    checkArguments('giveBack', arguments, 1);
     await this.#end({ outcome: 'givenBack', delayMs: checkDelay('delayMs', options.delayMs ?? 0) }, options);
   }
 

@@ -1,12 +1,11 @@
-import { checkArgumentCount } from '../../input/extra-arguments.ts';
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { JOB_STATUSES, type JobStatus } from '../../wire/keys/queue-keys.ts';
-import { reportCallers } from '../arguments/caller-stack.ts';
 import {
-  checkArguments,
+  CALL_OPTIONS,
   checkFunction,
-  checkOptionNames,
-  optionsOfRead,
+  JOB_OPTIONS,
+  LOCK_OPTIONS,
+  SCHEDULE_OPTIONS,
 } from '../arguments/checked-options.ts';
 import { type CronSpec, checkCronSpec } from '../arguments/cron.ts';
 import { withFenceErrorContext } from '../arguments/fence.ts';
@@ -23,6 +22,7 @@ import {
   toPush,
 } from '../arguments/job-options.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
+import { defineMethods } from '../arguments/methods.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import type { DecodedValue, Value } from '../arguments/values.ts';
 import type { CoordinationContext, LockOptions } from '../coordination/lock-handle.ts';
@@ -57,6 +57,7 @@ export interface ListJobsOptions extends CallOptions {
 }
 
 const REMOVABLE_STATUSES = ['waiting', 'delayed', 'dead'] as const;
+const BATCH_OPTIONS = [...CALL_OPTIONS, 'onProgress'] as const;
 
 /** Options of `queue.purge`. */
 export interface PurgeOptions extends JobBatchOptions {
@@ -86,7 +87,36 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
   #lastTakeWasSuspect = false;
 
   static {
-    reportCallers(this);
+    defineMethods(
+      this,
+      {
+        push: ['async', 2, [...CALL_OPTIONS, ...JOB_OPTIONS, 'fence'], 'tx.push(queue, value)'],
+        schedule: [
+          'async',
+          4,
+          [...CALL_OPTIONS, ...SCHEDULE_OPTIONS],
+          'tx.schedule(queue, name, spec, value)',
+        ],
+        runSchedule: ['async', 2, CALL_OPTIONS, ''],
+        unschedule: ['async', 2, CALL_OPTIONS, 'tx.unschedule(queue, name)'],
+        schedules: ['generator', 1, CALL_OPTIONS],
+        work: ['async', 2, ['concurrency', 'signal', 'jobTimeoutMs', 'onError', 'ttlMs', 'label']],
+        take: ['async', 1, LOCK_OPTIONS],
+        counts: ['asyncRead', 1, CALL_OPTIONS],
+        get: ['asyncRead', 2, CALL_OPTIONS],
+        list: ['generator', 1, [...CALL_OPTIONS, 'status', 'after']],
+        deadLetters: ['generator', 1, CALL_OPTIONS],
+        retry: ['async', 2, CALL_OPTIONS, ''],
+        retryDeadLetters: ['async', 1, BATCH_OPTIONS, ''],
+        remove: ['async', 2, CALL_OPTIONS, ''],
+        removeDeadLetters: ['async', 1, BATCH_OPTIONS, ''],
+        purge: ['async', 1, [...BATCH_OPTIONS, 'status'], ''],
+        pause: ['async', 1, CALL_OPTIONS, ''],
+        resume: ['async', 1, CALL_OPTIONS, ''],
+        isPaused: ['asyncRead', 1, CALL_OPTIONS],
+      },
+      (queue, method, replacement) => queue.#calls.checkOutsideTransact(`queue.${method}`, replacement),
+    );
   }
 
   /** Applications call `db.queue` instead. @internal */
@@ -139,8 +169,6 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    *   transaction. Browsers cannot detect this mistake.
    */
   async push(value: In, options: PushOptions = {}): Promise<PushResult> {
-    checkArguments('push', arguments, 2);
-    this.#calls.checkOutsideTransact('queue.push', 'tx.push(queue, value)');
     const push = toPush(this.#target, value, options);
     const written = this.#calls
       .write(untraced(options), push)
@@ -171,8 +199,6 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    * ```
    */
   async schedule(name: string, spec: CronSpec, value: In, options: ScheduleOptions = {}): Promise<void> {
-    checkArguments('schedule', arguments, 4);
-    this.#calls.checkOutsideTransact('queue.schedule', 'tx.schedule(queue, name, spec, value)');
     const change = this[SCHEDULE_TARGET].upsert(name, spec, value, options);
     await this.#named('schedule', this.#schedules.commit(change, this.#calls.deadline(untraced(options))));
   }
@@ -186,8 +212,6 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    * @throws `NOT_FOUND` if the queue has no such schedule.
    */
   async runSchedule(name: string, options: CallOptions = {}): Promise<PushResult> {
-    checkArguments('call', arguments, 2);
-    this.#calls.checkOutsideTransact('queue.runSchedule');
     const limits = this.#calls.deadline(untraced(options));
     return await this.#named('runSchedule', this.#schedules.run(checkScheduleName(name), limits));
   }
@@ -200,8 +224,6 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    * @returns `false` if the queue has no such schedule.
    */
   async unschedule(name: string, options: CallOptions = {}): Promise<boolean> {
-    checkArguments('call', arguments, 2);
-    this.#calls.checkOutsideTransact('queue.unschedule', 'tx.unschedule(queue, name)');
     const limits = this.#calls.deadline(untraced(options));
     return await this.#named(
       'unschedule',
@@ -215,7 +237,6 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    * @param options - `timeoutMs` applies to each page.
    */
   async *schedules(options: CallOptions = {}): AsyncGenerator<ScheduleInfo, void, undefined> {
-    checkOptionNames('call', options);
     try {
       yield* this.#schedules.list(this.#calls.limits(options));
     } catch (error) {
@@ -243,7 +264,6 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    * ```
    */
   async work(handler: JobHandler<Out>, options: WorkOptions<Out> = {}): Promise<void> {
-    checkArgumentCount(arguments, 2);
     checkFunction('the job handler', handler);
     await new QueueWorker(this.#workerDeps, (job) => handler(job), options).run();
   }
@@ -259,7 +279,6 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    * - `TOO_MANY_LEASES` if the client's principal has reached its lease quota.
    */
   async take(options: LockOptions = {}): Promise<Job<Out>> {
-    checkArguments('hold', arguments, 1);
     return await this.#named('take', this.#take(options));
   }
 
@@ -303,7 +322,6 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    * @param options - The timeout and abort signal.
    */
   async counts(options: CallOptions = {}): Promise<QueueCounts> {
-    checkOptionNames('call', options);
     return (await this.#named('counts', this.#store.overview(this.#calls.limits(untraced(options))))).counts;
   }
 
@@ -314,8 +332,7 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    * @param options - The timeout and abort signal.
    */
   async get(id: string, options: CallOptions = {}): Promise<JobInfo<Out> | undefined> {
-    const given = optionsOfRead('call', options);
-    const limits = this.#calls.limits(untraced(given));
+    const limits = this.#calls.limits(untraced(options));
     return await this.#named('get', this.#store.get(toStoredJobId(id), limits));
   }
 
@@ -325,7 +342,6 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    * @param options - The status, and where to start. `timeoutMs` applies to each page.
    */
   async *list(options: ListJobsOptions = {}): AsyncGenerator<JobInfo<Out>, void, undefined> {
-    checkOptionNames('listJobs', options);
     const { status = 'waiting', after = '0' } = options;
     if (!JOB_STATUSES.includes(status)) {
       throw invalidArgumentError(`job status must be one of ${JOB_STATUSES.join(', ')}`);
@@ -343,7 +359,6 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    * @param options - The timeout and abort signal.
    */
   async *deadLetters(options: CallOptions = {}): AsyncGenerator<JobInfo<Out>, void, undefined> {
-    checkOptionNames('call', options);
     yield* this.list({ ...options, status: 'dead' });
   }
 
@@ -355,8 +370,6 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    * @returns `false` if no dead-letter job has this ID.
    */
   async retry(id: string, options: CallOptions = {}): Promise<boolean> {
-    checkArguments('call', arguments, 2);
-    this.#calls.checkOutsideTransact('queue.retry');
     return await this.#named('retry', retryJob(this.#store, toStoredJobId(id), untraced(options)));
   }
 
@@ -368,7 +381,6 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    * @returns The number of requeued jobs.
    */
   async retryDeadLetters(options: JobBatchOptions = {}): Promise<number> {
-    checkArguments('jobBatches', arguments, 1);
     return await this.#changeJobs('retryDeadLetters', options, {
       title: 'the retry',
       statuses: ['dead'],
@@ -386,8 +398,6 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    * @returns `false` if the job is running or does not exist; `get` tells which.
    */
   async remove(id: string, options: CallOptions = {}): Promise<boolean> {
-    checkArguments('call', arguments, 2);
-    this.#calls.checkOutsideTransact('queue.remove');
     const limits = this.#calls.limits(untraced(options));
     const deleted = deleteJob(this.#store, toStoredJobId(id), REMOVABLE_STATUSES, 'unlessDead', limits);
     return await this.#named('remove', deleted);
@@ -401,7 +411,6 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    * @returns The number of deleted jobs.
    */
   async removeDeadLetters(options: JobBatchOptions = {}): Promise<number> {
-    checkArguments('jobBatches', arguments, 1);
     return await this.#changeJobs('removeDeadLetters', options, {
       title: 'the removal',
       statuses: ['dead'],
@@ -418,7 +427,6 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    * @returns The number of deleted jobs.
    */
   async purge(options: PurgeOptions = {}): Promise<number> {
-    checkArguments('purge', arguments, 1);
     const { status, ...batchOptions } = options;
     const statuses = REMOVABLE_STATUSES.filter((each) => status === undefined || each === status);
     if (statuses.length === 0) {
@@ -440,7 +448,6 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    * @throws `PROTOCOL_MISMATCH` if the cluster is at feature level 0.3.
    */
   async pause(options: CallOptions = {}): Promise<boolean> {
-    checkArguments('call', arguments, 1);
     return await this.#setPaused('pause', options);
   }
 
@@ -452,7 +459,6 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    * @throws `PROTOCOL_MISMATCH` if the cluster is at feature level 0.3.
    */
   async resume(options: CallOptions = {}): Promise<boolean> {
-    checkArguments('call', arguments, 1);
     return await this.#setPaused('resume', options);
   }
 
@@ -462,14 +468,12 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    * @param options - The timeout and abort signal.
    */
   async isPaused(options: CallOptions = {}): Promise<boolean> {
-    checkOptionNames('call', options);
     return (await this.#named('isPaused', this.#store.overview(this.#calls.limits(untraced(options)))))
       .isPaused;
   }
 
   /** Returns whether the call has changed the queue. */
   async #setPaused(method: 'pause' | 'resume', options: CallOptions): Promise<boolean> {
-    this.#calls.checkOutsideTransact(`queue.${method}`);
     const isPaused = method === 'pause';
     const sent = this.#calls.write(untraced(options), {
       type: 'queuePause',
@@ -481,7 +485,6 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
   }
 
   #changeJobs(method: string, options: JobBatchOptions, change: BatchChange): Promise<number> {
-    this.#calls.checkOutsideTransact(`queue.${method}`);
     return this.#named(method, changeJobs(this.#store, change, options));
   }
 

@@ -4,12 +4,7 @@
  */
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { MAX_CLAIMS, MAX_TEXT_LENGTHS } from '../../wire/keys/queue-keys.ts';
-import {
-  checkDuration,
-  checkFunction,
-  checkInteger,
-  checkOptionNames,
-} from '../arguments/checked-options.ts';
+import { checkDuration, checkFunction, checkInteger } from '../arguments/checked-options.ts';
 import type { RetryOptions } from '../arguments/job-options.ts';
 import { DEFAULT_LOCK_TTL_MS, type LockOptions } from '../coordination/lock-handle.ts';
 import { addErrorContext } from '../coordination/named-errors.ts';
@@ -129,7 +124,6 @@ export class QueueWorker<Out> {
     handler: ClaimHandler<Out>,
     options: WorkOptions<Out>,
   ) {
-    checkOptionNames('work', options);
     const calls = store.context.calls.base;
     const { concurrency = 1, ttlMs = DEFAULT_LOCK_TTL_MS, label = store.context.label } = options;
     if (typeof label !== 'string') throw invalidArgumentError('"label" must be a string');

@@ -1,14 +1,11 @@
-import { checkArgumentCount, checkNoOptions } from '../../input/extra-arguments.ts';
+import { checkArgumentCount } from '../../input/extra-arguments.ts';
 import { invalidArgumentError, QuorateError, timeoutWithoutEffect } from '../../wire/errors.ts';
 import type { KeyRange } from '../../wire/messages/client-protocol.ts';
-import { reportCallers } from '../arguments/caller-stack.ts';
 import {
+  CALL_OPTIONS,
   checkDuration,
   checkFunction,
   checkInteger,
-  checkOptionNames,
-  checkReadHasNoOptions,
-  optionsOfRead,
   type TimeoutAndSignal,
 } from '../arguments/checked-options.ts';
 import { Entry } from '../arguments/entry.ts';
@@ -16,6 +13,7 @@ import { isInAnyRange } from '../arguments/internal-keys.ts';
 import type { Key } from '../arguments/keys.ts';
 import { compareKeys } from '../arguments/keys.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
+import { defineMethods } from '../arguments/methods.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import { freezeIfPlain } from '../arguments/plain-data.ts';
 import { defineCustomInspect } from '../arguments/print.ts';
@@ -105,7 +103,14 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   #end: unknown = null;
 
   static {
-    reportCallers(this);
+    defineMethods(this, {
+      get: ['syncRead', 1],
+      status: ['sync', 0],
+      waitFor: ['asyncRead', 2, CALL_OPTIONS],
+      changes: ['generator', 1, ['signal']],
+      close: ['sync', 0],
+      load: null,
+    });
     defineCustomInspect(this, (it) => ({
       range: it.#range,
       size: it.#entries?.size,
@@ -151,7 +156,6 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
    * - `CLOSED` if the cache was closed, or the error that made it close.
    */
   get(key: Key): Entry<DeepReadonly<Out>> | undefined {
-    checkReadHasNoOptions(arguments[1]);
     const bytes = this.#view.key(key);
     const name = this.#view.nameOf(bytes);
     if (!isInAnyRange(bytes, this.#parts)) {
@@ -211,7 +215,6 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
 
   /** Returns the status of the watch that updates this cache, including the node that serves it. */
   status(): WatchStatus {
-    checkNoOptions(arguments[0]);
     return this.#watch?.status() ?? { node: null, attachedMs: 0, revision: this.#revision };
   }
 
@@ -244,10 +247,9 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
       checkArgumentCount(arguments, 1);
       return await this.waitFor(undefined, revision);
     }
-    const given = optionsOfRead('call', options);
     checkInteger('revision', revision, 0);
     // This call queues nothing, so the client's queue does not extend its timeout.
-    const { timeoutMs, signal } = this.#calls.limits(given);
+    const { timeoutMs, signal } = this.#calls.limits(options);
     if (signal?.aborted === true) throw alreadyAbortedError(signal);
     if (this.#revision >= revision) return;
     const stopPolling = this.#pollProgress();
@@ -295,7 +297,6 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
    * @param options - A signal that ends the loop without closing the cache.
    */
   async *changes(options: Pick<CallOptions, 'signal'> = {}): AsyncGenerator<number, void, undefined> {
-    checkOptionNames('changes', options);
     const { signal } = this.#calls.limits(options);
     for (let seen = this.#changedAt; ;) {
       if (signal?.aborted === true || (QuorateError.is(this.#end) && this.#end.code === 'CLOSED')) return;
@@ -313,7 +314,6 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
 
   /** Stops updating the cache. Later reads throw `CLOSED`. */
   close(): void {
-    checkNoOptions(arguments[0]);
     this.#closeWith(new QuorateError('CLOSED', 'the cache was closed'));
   }
 

@@ -3,6 +3,7 @@
 import { invalidArgumentError } from '../../wire/errors.ts';
 import type { WatchFilter } from '../../wire/messages/client-protocol.ts';
 import {
+  CALL_OPTIONS,
   checkBoolean,
   checkDuration,
   checkInteger,
@@ -131,7 +132,7 @@ const MIN_PROGRESS_MS = 100;
 export const MAX_PROGRESS_MS = 60_000;
 
 export function checkWatchOptions(options: WatchOptions): CheckedWatchOptions {
-  checkOptionNames('watch', options);
+  checkOptionNames([...CALL_OPTIONS, 'from', 'filter', 'previous', 'progress'], options);
   const { from, filter = 'all', progress = false } = options;
   if (!FILTERS.has(filter)) {
     throw invalidArgumentError(`filter must be 'all', 'puts' or 'deletes', not ${describeValue(filter)}`);

@@ -1,13 +1,12 @@
 import { MAX_TIMER_MS } from '../../base/clock.ts';
-import { checkNoOptions } from '../../input/extra-arguments.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { KeyRange } from '../../wire/messages/client-protocol.ts';
 import type { WireWatchEvent as WireEvent } from '../../wire/messages/watch-events.ts';
-import { reportCallers } from '../arguments/caller-stack.ts';
 import { checkReadOptions, checkScanOptions, type TimeoutAndSignal } from '../arguments/checked-options.ts';
 import { type BoundedRange, isInAnyRange } from '../arguments/internal-keys.ts';
 import type { Key } from '../arguments/keys.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
+import { defineMethods } from '../arguments/methods.ts';
 import { defineCustomInspect } from '../arguments/print.ts';
 import type { Range } from '../arguments/ranges.ts';
 import type { WatchUpdate } from '../engine/state/open-watch.ts';
@@ -72,7 +71,12 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
   #release: () => void = () => {};
 
   static {
-    reportCallers(this);
+    defineMethods(this, {
+      started: ['async', 0],
+      status: ['sync', 0],
+      close: ['sync', 0],
+      requestProgress: null,
+    });
     defineCustomInspect(this, (it) => ({ ...it.status(), closed: it.#closed.signal.aborted }));
   }
 
@@ -98,7 +102,6 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
    * @returns The first revision whose changes the watch reports.
    */
   async started(): Promise<number> {
-    checkNoOptions(arguments[0]);
     return (await this.#started).from;
   }
 
@@ -107,7 +110,6 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
    * received.
    */
   status(): WatchStatus {
-    checkNoOptions(arguments[0]);
     return this.#stream?.status() ?? { node: null, attachedMs: 0, revision: this.#revision };
   }
 
@@ -118,7 +120,6 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
 
   /** Closes the watch and ends its loop, even if the loop is waiting for a batch. */
   close(): void {
-    checkNoOptions(arguments[0]);
     this.#closeWith('the watch was closed');
   }
 
