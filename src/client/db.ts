@@ -2,7 +2,7 @@ import type { QuorateError } from '../wire/errors.ts';
 import type { ClientLimits } from '../wire/messages/client-protocol.ts';
 import { CALL_OPTIONS, checkFunction, checkInteger } from './arguments/checked-options.ts';
 import { IDENTITY_CODEC } from './arguments/codec.ts';
-import { KeyspaceView, VIEW_PROPERTY } from './arguments/keyspace-view.ts';
+import { KeyspaceView } from './arguments/keyspace-view.ts';
 import { defineMethods } from './arguments/methods.ts';
 import type { CallOptions } from './arguments/options.ts';
 import { defineCustomInspect } from './arguments/print.ts';
@@ -11,11 +11,10 @@ import { LockKeyMonitor } from './coordination/lock-key-monitor.ts';
 import type { EngineStatus } from './engine/engine.ts';
 import { Keyspace } from './keyspace/keyspace.ts';
 import { LeaseRenewer } from './leases/lease-renewer.ts';
-import { Leases } from './leases/leases.ts';
 import { Sessions } from './leases/sessions.ts';
 import { Namespace } from './namespace.ts';
+import { Call } from './requests/call.ts';
 import type { EngineDriver } from './requests/driver.ts';
-import { RequestSender } from './requests/request-sender.ts';
 import { parseWriteId, type ResolvedWrite, resolveWrite } from './requests/resolve-write.ts';
 import { type CompactResult, unwrapWriteResponse } from './requests/responses.ts';
 import type { ServiceChange } from './requests/service-listeners.ts';
@@ -55,7 +54,7 @@ const NO_OPTIONS = {};
  */
 export class Db extends Namespace implements AsyncDisposable {
   readonly #context: CoordinationContext;
-  readonly #calls: RequestSender;
+  readonly #root: Call;
   /** Lists and closes the sessions of all clients. */
   readonly sessions: Sessions;
 
@@ -71,16 +70,16 @@ export class Db extends Namespace implements AsyncDisposable {
     defineCustomInspect(this, (db) => {
       const { available, clusterId, leader, endpoints } = db.status();
       const states = Object.fromEntries(endpoints.map(({ address, state }) => [address, state]));
-      return { available, clusterId, leader, endpoints: db.#calls.driver.isClosed ? 'closed' : states };
+      return { available, clusterId, leader, endpoints: db.#root.driver.isClosed ? 'closed' : states };
     });
   }
 
   /** Applications call `connect` instead. @internal */
   constructor(context: CoordinationContext) {
-    super(context, context.store[VIEW_PROPERTY]);
+    super(context, context.view);
     this.#context = context;
-    this.#calls = context.calls;
-    this.sessions = new Sessions(context.calls);
+    this.#root = context.root;
+    this.sessions = new Sessions(context.root);
   }
 
   /**
@@ -95,7 +94,7 @@ export class Db extends Namespace implements AsyncDisposable {
    * ```
    */
   override withTimeout(timeoutMs: number): Db {
-    return new Db({ ...this.#context, calls: this.#calls.withTimeout(timeoutMs) });
+    return new Db({ ...this.#context, root: this.#root.withTimeout(timeoutMs) });
   }
 
   /**
@@ -113,7 +112,7 @@ export class Db extends Namespace implements AsyncDisposable {
     const operation = { type: 'compact', revision: checkInteger('revision', revision, 1) } as const;
     const { compactRevision, revision: present } = unwrapWriteResponse(
       'compact',
-      await this.#calls.write(options, operation),
+      await this.#root.with(options).write(operation),
     );
     return { compactRevision, revision: present };
   }
@@ -133,12 +132,12 @@ export class Db extends Namespace implements AsyncDisposable {
    *   session.
    */
   async resolve(operation: QuorateError | string, options: CallOptions = NO_OPTIONS): Promise<ResolvedWrite> {
-    return await resolveWrite(this.#calls.driver, parseWriteId(operation), this.#calls.limits(options));
+    return await resolveWrite(this.#root.with(options), parseWriteId(operation));
   }
 
   /** Returns what this client knows about the cluster. Sends no request. */
   status(): ClientStatus {
-    const { driver } = this.#calls;
+    const { driver } = this.#root;
     return { available: driver.hasService, limits: driver.limits, ...driver.status() };
   }
 
@@ -154,7 +153,7 @@ export class Db extends Namespace implements AsyncDisposable {
    */
   onServiceChange(listener: (change: ServiceChange) => void): () => void {
     checkFunction('the listener', listener);
-    return this.#calls.driver.onServiceChange(listener);
+    return this.#root.driver.onServiceChange(listener);
   }
 
   /**
@@ -166,7 +165,7 @@ export class Db extends Namespace implements AsyncDisposable {
    */
   async close(): Promise<void> {
     await this.#context.renewer.revokeAll();
-    await this.#calls.driver.close();
+    await this.#root.driver.close();
   }
 
   /** Closes the client at the end of an `await using` block. */
@@ -182,17 +181,9 @@ export class Db extends Namespace implements AsyncDisposable {
  * @internal
  */
 export function createDb(driver: EngineDriver, timeoutMs: number, label: string): Db {
-  const calls = new RequestSender(driver, timeoutMs);
+  const root = Call.root(driver, timeoutMs);
   const view = new KeyspaceView(() => driver.limits ?? NO_OPTIONS, IDENTITY_CODEC);
-  // The SDK's own key requests have a separate sender, so that `checkOutsideTransact` never rejects them.
-  const store = new Keyspace(new RequestSender(driver, timeoutMs), view);
-  const monitor = new LockKeyMonitor(store, calls);
-  return new Db({
-    calls,
-    store,
-    leases: new Leases(calls),
-    renewer: new LeaseRenewer(calls),
-    monitor,
-    label,
-  });
+  const store: CoordinationContext['store'] = (call) => new Keyspace(call.internal(), view);
+  const monitor = new LockKeyMonitor(store(root.untraced()), driver);
+  return new Db({ root, view, store, renewer: new LeaseRenewer(root), monitor, label });
 }

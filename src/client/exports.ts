@@ -60,7 +60,7 @@ export type { LockHandle, LockOptions } from './coordination/lock-handle.ts';
 export type { LockContender, LockStatus } from './coordination/lock-status.ts';
 export type { RegistrationOptions } from './coordination/registration.ts';
 export type { Semaphore } from './coordination/semaphore.ts';
-export type { WaitOptions } from './coordination/wait-deadline.ts';
+export type { WaitOptions } from './coordination/waiter.ts';
 export type { ClientStatus, Db } from './db.ts';
 export type { SessionStatus } from './engine/sessions/session-manager.ts';
 export type { EndpointStatus } from './engine/state/endpoint.ts';

@@ -5,7 +5,7 @@
 import { invalidArgumentError, QuorateError } from '../wire/errors.ts';
 import { parseWaitQueue, waitQueueNamePrefix } from '../wire/keys/wait-queue-keys.ts';
 import { withBigintJson } from './arguments/bigint-json.ts';
-import { checkInteger, type TimeoutAndSignal } from './arguments/checked-options.ts';
+import { checkInteger } from './arguments/checked-options.ts';
 import { IDENTITY_CODEC } from './arguments/codec.ts';
 import type { Entry } from './arguments/entry.ts';
 import type { KeyspaceView } from './arguments/keyspace-view.ts';
@@ -14,8 +14,9 @@ import type { CoordinationContext } from './coordination/lock-handle.ts';
 import { type LockContender, toContender } from './coordination/lock-status.ts';
 import { namedCall } from './coordination/named-errors.ts';
 import { sequentialKeyText, waitQueuePrefixText } from './coordination/wait-queue.ts';
+import { Leases } from './leases/leases.ts';
 import { type QueueCounts, QueueStore } from './queues/store.ts';
-import { untraced } from './requests/untraced.ts';
+import type { Call } from './requests/call.ts';
 
 const LOCK_KINDS = ['lock', 'election', 'semaphore'] as const;
 /**
@@ -102,7 +103,6 @@ export interface QueueSummary extends QueueCounts {
 }
 
 type Names = Pick<KeyspaceView<never, unknown>, 'fullName' | 'prefixText'>;
-type Limits = () => TimeoutAndSignal;
 
 interface FoundName {
   readonly name: string;
@@ -130,19 +130,19 @@ export async function listLocks(
   { kind: given, ...options }: ListOptions & LockKindOption,
 ): Promise<ListPage<LockSummary>> {
   const kind = checkLockKind(given);
-  return await listPage(context, names, kind, options, async ({ name, entries }, limits) => {
+  return await listPage(context, names, kind, options, async ({ name, entries }, call) => {
     const prefix = waitQueuePrefixText(kind, names.fullName(kind, name));
     // A semaphore has its waiters in a second range. In the one range of a lock, they follow the holder.
     const prefixes = kind === 'semaphore' ? [`${prefix}held/`, `${prefix}next/`] : [prefix];
     const [first, next] =
       entries === null
-        ? await readContenders(context, prefixes, limits())
+        ? await readContenders(context, call, prefixes)
         : prefixes.map((each) => contendersAmong(entries, each));
     const count = (first?.count ?? 0) + (next?.count ?? 0);
     if (first === undefined || count === 0) return undefined;
     const holderCount = next === undefined ? 1 : first.count;
     const held = first.entries.slice(0, Math.min(holderCount, MAX_CONTENDERS));
-    const holders = await Promise.all(held.map((entry) => toHolder(context, entry, limits())));
+    const holders = await Promise.all(held.map((entry) => toHolder(call, entry)));
     const waiting = (next?.entries ?? first.entries.slice(1)).slice(0, MAX_CONTENDERS).map(toContender);
     return { kind, name, holders, holderCount, waiting, waitingCount: count - holderCount };
   });
@@ -156,14 +156,14 @@ function contendersAmong(all: readonly Entry[], prefix: string): Contenders {
 /** Reads all prefixes at one revision. */
 async function readContenders(
   { store }: CoordinationContext,
+  call: Call,
   prefixes: readonly string[],
-  limits: TimeoutAndSignal,
 ): Promise<readonly Contenders[]> {
   const steps = prefixes.map((prefix) => {
     const read = [{ scan: { prefix }, limit: MAX_CONTENDERS + 1 }, { count: { prefix } }] as const;
     return { txn: { do: read, otherwise: [] as const } };
   });
-  const { results } = await store.txn({ do: steps }, limits);
+  const { results } = await store(call).txn({ do: steps });
   return results.map(({ results: [page, count = 0] }) => ({ entries: page?.entries ?? [], count }));
 }
 
@@ -172,16 +172,15 @@ export async function listQueues(
   names: Names,
   options: ListOptions,
 ): Promise<ListPage<QueueSummary>> {
-  return await listPage(context, names, 'queue', options, async ({ name, entries }, limits) => {
+  return await listPage(context, names, 'queue', options, async ({ name, entries }, call) => {
     const queue = new QueueStore(context, names.fullName('queue', name), IDENTITY_CODEC);
-    const { counts, isPaused } =
-      entries === null ? await queue.overview(limits()) : queue.overviewOf(entries);
+    const { counts, isPaused } = entries === null ? await queue.overview(call) : queue.overviewOf(entries);
     return { name, ...counts, isPaused };
   });
 }
 
 export async function forceRelease(
-  { store, calls }: CoordinationContext,
+  { store, root }: CoordinationContext,
   names: Names,
   { name, token }: { readonly name: string; readonly token: number },
   { kind: given, ...options }: CallOptions & LockKindOption,
@@ -194,8 +193,10 @@ export async function forceRelease(
   );
   const fence = { waitQueue: kind === 'semaphore' ? key : prefix, token };
   try {
-    const deletion = store.delete(key, { ...calls.limits(untraced(options)), fence });
-    return (await namedCall(calls, 'forceRelease', prefix, deletion)).deleted > 0;
+    const deletion = namedCall(root.with(options), 'forceRelease', prefix, (call) =>
+      store(call).delete(key, { fence }),
+    );
+    return (await deletion).deleted > 0;
   } catch (error) {
     if (QuorateError.is(error) && error.code === 'FENCED') return false;
     throw error;
@@ -207,17 +208,17 @@ async function listPage<Item>(
   names: Names,
   kind: LockKind | 'queue',
   options: ListOptions,
-  describe: (found: FoundName, limits: Limits) => Promise<Item | undefined>,
+  describe: (found: FoundName, call: Call) => Promise<Item | undefined>,
 ): Promise<ListPage<Item>> {
   const limit = Math.min(checkInteger('limit', options.limit ?? DEFAULT_LIMIT, 1), MAX_LIMIT);
-  const limits = context.calls.deadline(options);
+  const call = context.root.begin(options);
   // One name more than the limit shows whether there is another page.
-  const found = await findNames(context, names, kind, { ...options, limit: limit + 1 }, limits);
+  const found = await findNames(context, names, kind, { ...options, limit: limit + 1 }, call);
   const page = found.slice(0, limit);
   const items: Item[] = [];
   for (let at = 0; at < page.length; at += PARALLEL_ITEMS) {
     const described = await Promise.all(
-      page.slice(at, at + PARALLEL_ITEMS).map((each) => describe(each, limits)),
+      page.slice(at, at + PARALLEL_ITEMS).map((each) => describe(each, call)),
     );
     for (const item of described) if (item !== undefined) items.push(item);
   }
@@ -233,7 +234,7 @@ async function findNames(
   names: Names,
   kind: LockKind | 'queue',
   { prefix = '', after, limit }: ListOptions & { readonly limit: number },
-  limits: Limits,
+  call: Call,
 ): Promise<readonly FoundName[]> {
   const keyPrefixOf = (name: string): string => waitQueueNamePrefix(kind, names.fullName(kind, name));
   const first = prefix === '' ? waitQueueNamePrefix(kind, names.prefixText) : keyPrefixOf(prefix);
@@ -244,7 +245,7 @@ async function findNames(
   const found = new Map<string, Entry[] | null>();
   for (let start = resumed; found.size < limit;) {
     const scan = { scan: { start, end }, limit: PAGE_KEYS, keysOnly: kind === 'queue' };
-    const [page] = (await store.txn({ do: [scan] }, limits())).results;
+    const [page] = (await store(call).txn({ do: [scan] })).results;
     for (const entry of page.entries) {
       const { key } = entry;
       const name = parseWaitQueue(key)?.name ?? '';
@@ -265,12 +266,8 @@ async function findNames(
   return Array.from(found, ([name, entries]) => ({ name: name.slice(names.prefixText.length), entries }));
 }
 
-async function toHolder(
-  { leases }: CoordinationContext,
-  entry: Entry,
-  limits: TimeoutAndSignal,
-): Promise<LockHolder> {
-  const lease = await (entry.lease === 0n ? undefined : leases.get(entry.lease, limits))?.catch(
+async function toHolder(call: Call, entry: Entry): Promise<LockHolder> {
+  const lease = await (entry.lease === 0n ? undefined : new Leases(call).get(entry.lease))?.catch(
     (error: unknown) => {
       if (QuorateError.is(error) && error.code === 'PERMISSION_DENIED') return;
       throw error;

@@ -73,11 +73,11 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
 
   /** Applications call `connect`, `namespace` or `withCodec` instead. @internal */
   constructor(context: CoordinationContext, view: KeyspaceView<In, Out>) {
-    super(context.calls, view);
+    super(context.root, view);
     this.#context = context;
     this.#view = view;
-    this.leases = new Leases(context.calls);
-    this.fences = new Fences(context.calls, view);
+    this.leases = new Leases(context.root);
+    this.fences = new Fences(context.root, view);
   }
 
   /**
@@ -123,7 +123,7 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
    * ```
    */
   withTimeout(timeoutMs: number): Namespace<In, Out> {
-    return new Namespace({ ...this.#context, calls: this.#context.calls.withTimeout(timeoutMs) }, this.#view);
+    return new Namespace({ ...this.#context, root: this.#context.root.withTimeout(timeoutMs) }, this.#view);
   }
 
   /**
@@ -133,9 +133,9 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
    * @internal
    */
   [START_DEADLINE](): () => Namespace<In, Out> {
-    const { calls } = this.#context;
-    const remaining = calls.deadline({ timeoutMs: calls.limits(NO_OPTIONS).timeoutMs });
-    return () => this.withTimeout(Math.ceil(remaining().timeoutMs));
+    const { root } = this.#context;
+    const call = root.begin({ timeoutMs: root.timeoutMs });
+    return () => this.withTimeout(Math.ceil(call.nextTimeoutMs()));
   }
 
   /**
@@ -148,9 +148,9 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
    * - `TOO_MANY_LEASES` if the client's principal has reached its lease quota.
    */
   async lease(options: GrantOptions): Promise<Lease> {
-    const { calls, renewer } = this.#context;
-    const lease = await renewer.grant(calls.withLimits(options));
-    lease.onUnobservedLoss = calls.driver.warn;
+    const { root, renewer } = this.#context;
+    const lease = await renewer.grant(root.begin(options), options);
+    lease.onUnobservedLoss = root.driver.warn;
     return lease;
   }
 

@@ -19,7 +19,6 @@ import { parseReadLevel } from '../../wire/messages/read-level.ts';
 import { keyConditions } from '../../wire/operations/key-conditions.ts';
 import { REVISION_BOUNDS, type RevisionFilterFieldName } from '../../wire/operations/revision-bounds.ts';
 import type {
-  CallOptions,
   ConnectOptions,
   DeleteOptions,
   KeyConditions,
@@ -140,18 +139,9 @@ export function checkNoUnknownFields(what: string, given: object, fields: readon
   }
 }
 
-/** Checks the timeout and signal of a call. `inherited` supplies the timeout if the call has none. */
-export function toTimeoutAndSignal(
-  options: CallOptions,
-  inherited: TimeoutAndSignal = { timeoutMs: DEFAULT_TIMEOUT_MS, signal: undefined },
-): TimeoutAndSignal {
-  const { timeoutMs, signal } = options;
-  if (signal !== undefined && !isSignal(signal)) {
-    throw invalidArgumentError(`signal must be an AbortSignal, not ${describeValue(signal)}`);
-  }
-  if (timeoutMs === undefined) return signal === undefined ? inherited : { ...inherited, signal };
-  const limits = { timeoutMs: checkTimeout(timeoutMs), signal };
-  return RESTARTS_ON_PROGRESS in options ? { ...limits, [RESTARTS_ON_PROGRESS]: true } : limits;
+export function checkSignal(signal: AbortSignal | undefined): AbortSignal | undefined {
+  if (signal === undefined || isSignal(signal)) return signal;
+  throw invalidArgumentError(`signal must be an AbortSignal, not ${describeValue(signal)}`);
 }
 
 /** Recognizes the objects that have no fields of their own, and so would pass as empty options. */
@@ -218,7 +208,8 @@ export function checkConnectOptions(options: ConnectOptions, urlLogin?: string):
     throw invalidArgumentError(`clusterId must be a string of at most ${MAX_NAME_LENGTH} characters`);
   }
   return {
-    ...toTimeoutAndSignal(options),
+    signal: checkSignal(options.signal),
+    timeoutMs: checkTimeout(options.timeoutMs ?? DEFAULT_TIMEOUT_MS),
     // Only Node.js accepts this option, and its `connect` has checked it.
     tls: options.tls ?? null,
     accessToken: checkAccessToken(options.accessToken),
@@ -440,16 +431,4 @@ export function checkFunction(name: string, value: unknown): void {
   if (typeof value !== 'function') {
     throw invalidArgumentError(`${name} must be a function, not ${describeValue(value)}`);
   }
-}
-
-/**
- * Marks the client's timeout, as opposed to a deadline (engine/queues/queue-progress.ts). It is a symbol so
- * that one SDK method can pass it to another among the options, whose names are checked.
- */
-export const RESTARTS_ON_PROGRESS: unique symbol = Symbol('restartsOnProgress');
-
-export interface TimeoutAndSignal {
-  readonly [RESTARTS_ON_PROGRESS]?: true;
-  readonly timeoutMs: number;
-  readonly signal: AbortSignal | undefined;
 }

@@ -4,6 +4,7 @@ import { encoder } from '../../wire/bytes/text-coders.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
 import { type JobOccurrence, MAX_DELAY_MS, MAX_TEXT_LENGTHS } from '../../wire/keys/queue-keys.ts';
 import type { Fence, Operation, TxnOperation } from '../../wire/messages/client-protocol.ts';
+import type { Call } from '../requests/call.ts';
 import { checkInteger, describeValue } from './checked-options.ts';
 import type { CronSpec } from './cron.ts';
 import { toFenceField } from './fence.ts';
@@ -113,7 +114,7 @@ export interface ScheduleChange {
   /** Whether it may push a job. */
   readonly pushes: boolean;
   /** Reads the schedule, and returns the writes that change it, with the comparisons that they depend on. */
-  readonly prepare: (limits: () => CallOptions) => Promise<TxnOperation>;
+  readonly prepare: (call: Call) => Promise<TxnOperation>;
 }
 
 /** What a transaction needs to change the schedules of a queue. */

@@ -40,7 +40,7 @@ type RowOf<Args extends readonly unknown[], Result> = Row<
  * A row for each method of `T`, which must match the method's signature. The row is null if the method is
  * internal, or must stay as it is written. TypeScript cannot infer the parameters of generic overloads.
  */
-type MethodTable<T> = {
+export type MethodTable<T> = {
   readonly [Name in keyof T & string as T[Name] extends (...args: never) => unknown
     ? Name
     : never]: T[Name] extends (...args: infer Args) => infer Result
@@ -60,8 +60,8 @@ export function defineMethods<T extends object, Inherited extends keyof T = neve
   for (const key of Reflect.ownKeys(prototype)) {
     const method: unknown = Object.getOwnPropertyDescriptor(prototype, key)?.value;
     const isNamed = typeof key === 'string';
-    // Only the language calls the methods that are named by symbols, such as `Symbol.asyncDispose`.
-    const row: Row | null = isNamed ? Reflect.get(table, key) : ['syncRead', 0];
+    // The language calls the methods that are named by symbols, so their arguments are not checked.
+    const row: Row | null = isNamed ? Reflect.get(table, key) : ['syncRead', Infinity];
     if (key === 'constructor' || row === null || !isMethod(method)) continue;
     const report = callerReporter(isNamed ? `${className}.${key}` : className);
     const entry = toEntry(method, row, report, guard);
@@ -110,6 +110,6 @@ function toEntry<T>(
   return kind === 'scan' ? enterWithLoop : enter;
 }
 
-async function* failingLoop(error: unknown): AsyncGenerator<never> {
-  yield await Promise.reject<never>(error);
+async function* failingLoop(reason: unknown): AsyncGenerator<never> {
+  yield await Promise.reject(reason);
 }

@@ -1,18 +1,18 @@
-import { MAX_TIMER_MS } from '../../base/clock.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { describeWaitQueue, parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import { fromApplication } from '../arguments/caller-stack.ts';
 import { CALL_OPTIONS, checkFunction, READ_OPTIONS } from '../arguments/checked-options.ts';
 import type { Codec } from '../arguments/codec.ts';
 import type { Entry } from '../arguments/entry.ts';
-import { ROOT_KEYSPACE_VIEW } from '../arguments/keyspace-view.ts';
+import { type KeyspaceView, ROOT_KEYSPACE_VIEW } from '../arguments/keyspace-view.ts';
 import { defineMethods } from '../arguments/methods.ts';
 import type { CallOptions, ReadOptions } from '../arguments/options.ts';
 import { defineCustomInspect } from '../arguments/print.ts';
 import type { DecodedValue, Value } from '../arguments/values.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
-import type { Keyspace } from '../keyspace/keyspace.ts';
-import { untraced } from '../requests/untraced.ts';
+import { Keyspace } from '../keyspace/keyspace.ts';
+import type { Call } from '../requests/call.ts';
+import { pause } from '../requests/waits.ts';
 import type { WatchOptions } from '../watch/watch-options.ts';
 import {
   type AcquiredLock,
@@ -22,8 +22,8 @@ import {
   type LockOptions,
 } from './lock-handle.ts';
 import { addErrorContext, namedCall } from './named-errors.ts';
-import { WaitDeadline } from './wait-deadline.ts';
 import { joinSteps, sequentialKeyText, waitQueuePrefixText, waitUntilFirst } from './wait-queue.ts';
+import { Waiter } from './waiter.ts';
 
 /** Options of `campaign` and `lead`. They are the options of a lock, without `label`. */
 export type CampaignOptions = Omit<LockOptions, 'label'>;
@@ -47,9 +47,9 @@ const CAMPAIGN_OPTIONS = [...CALL_OPTIONS, 'ttlMs'] as const;
 export class Election<In = Value, Out = DecodedValue<In>> {
   readonly #context: CoordinationContext;
   readonly #waitQueue: string;
-  readonly #codec: Codec<In, Out>;
+
   /** The whole store, with the codec. */
-  readonly #values: Keyspace<In, Out>;
+  readonly #view: KeyspaceView<In, Out>;
 
   static {
     defineMethods(this, {
@@ -65,8 +65,7 @@ export class Election<In = Value, Out = DecodedValue<In>> {
   constructor(context: CoordinationContext, name: string, codec: Codec<In, Out>) {
     this.#context = context;
     this.#waitQueue = waitQueuePrefixText('election', name);
-    this.#codec = codec;
-    this.#values = context.store.withCodec(codec);
+    this.#view = context.view.withCodec(codec);
   }
 
   /**
@@ -87,19 +86,21 @@ export class Election<In = Value, Out = DecodedValue<In>> {
   async #campaign(value: In, options: CampaignOptions, over?: AbortController): Promise<Leadership<In>> {
     const waitQueue = this.#waitQueue;
     // Copy the value, because the caller may change it before it is sent.
-    const bytes = new Uint8Array(ROOT_KEYSPACE_VIEW.withCodec(this.#codec).value(value));
-    return await acquireWithLease(this.#context, 'campaign', waitQueue, options, {
-      join: ({ lease }, limits) =>
-        this.#context.store.txn({ do: joinSteps(waitQueue, bytes, lease) }, limits),
+    const bytes = new Uint8Array(ROOT_KEYSPACE_VIEW.withCodec(this.#view.codec).value(value));
+    const { root, store } = this.#context;
+    return await acquireWithLease(this.#context, root.waiting(options), options, {
+      operation: 'campaign',
+      waitQueue,
+      join: ({ lease }, call) => store(call).txn({ do: joinSteps(waitQueue, bytes, lease) }),
       acquire: async (joined, attempt) => {
         const held = await waitUntilFirst(this.#context, waitQueue, joined, attempt);
         const beforeRelease = (): void => {
           // If the lease ran out while the process was paused, this is a loss and not a resignation.
           if (over === undefined || held.lease.checkLost()) return;
           const reason = new QuorateError('ABORTED', `${describeWaitQueue(waitQueue)} was resigned`);
-          this.#context.calls.outsideTransact(() => over.abort(reason));
+          root.outsideTransact(() => over.abort(reason));
         };
-        return new Leadership(this.#context, { ...held, beforeRelease }, this.#values);
+        return new Leadership(this.#context, { ...held, beforeRelease }, this.#view);
       },
     });
   }
@@ -135,15 +136,13 @@ export class Election<In = Value, Out = DecodedValue<In>> {
     options: CampaignOptions = {},
   ): Promise<void> {
     checkFunction('the second argument of lead', work);
-    const { calls, renewer } = this.#context;
-    const wasClosed = calls.driver.isClosed;
+    const { root, renewer } = this.#context;
+    const wasClosed = root.driver.isClosed;
     try {
       for (;;) {
         const end = await this.#leadOnce(value, work, options);
         if (end === 'finished') return;
-        if (end === 'failed') {
-          await calls.pause(CAMPAIGN_AGAIN_MS, { timeoutMs: MAX_TIMER_MS, signal: options.signal });
-        }
+        if (end === 'failed') await pause(root.driver, CAMPAIGN_AGAIN_MS, options.signal);
       }
     } catch (error) {
       const code = QuorateError.is(error) ? error.code : null;
@@ -166,14 +165,14 @@ export class Election<In = Value, Out = DecodedValue<In>> {
     const over = new AbortController();
     const ended = new Promise((resolve) => over.signal.addEventListener('abort', resolve));
     const leadership = await this.#campaign(value, options, over);
-    const { calls } = this.#context;
-    const { driver } = calls;
+    const { root } = this.#context;
+    const { driver } = root;
     const undo = [leadership.lost, stop].map((signal) => {
       if (signal?.aborted === true) over.abort(signal.reason);
       return driver.onAbort(signal, (reason) => over.abort(reason));
     });
     try {
-      if (!over.signal.aborted) await calls.outsideTransact(() => work(leadership, over.signal));
+      if (!over.signal.aborted) await root.outsideTransact(() => work(leadership, over.signal));
       await ended;
       return leadership.lost.aborted ? 'lost' : 'finished';
     } catch (error) {
@@ -212,10 +211,10 @@ export class Election<In = Value, Out = DecodedValue<In>> {
     signal: AbortSignal | undefined,
   ): Promise<boolean> {
     if (!isFenced(error)) return false;
-    const { store, calls } = this.#context;
+    const { store, root } = this.#context;
     const key = sequentialKeyText(this.#waitQueue, token);
-    const deadline = new WaitDeadline(calls, this.#waitQueue, { signal });
-    return (await deadline.repeat((limits) => store.get(key, limits))) === undefined || lost.aborted;
+    const waiter = new Waiter(root.untraced().waiting({ signal }), this.#waitQueue);
+    return (await waiter.repeat((call) => store(call).get(key))) === undefined || lost.aborted;
   }
 
   /**
@@ -224,16 +223,15 @@ export class Election<In = Value, Out = DecodedValue<In>> {
    * @param options - The consistency level and the revision to read.
    */
   async leader(options: ReadOptions = {}): Promise<Entry<Out> | undefined> {
-    return await namedCall(this.#context.calls, 'leader', this.#waitQueue, this.#firstCandidate(options));
+    const prefix = this.#waitQueue;
+    return await namedCall(this.#context.root, 'leader', prefix, async (call) => {
+      for await (const leader of this.#keys(call).scan({ prefix }, { ...options, limit: 1 })) return leader;
+      return undefined;
+    });
   }
 
-  async #firstCandidate(options: ReadOptions): Promise<Entry<Out> | undefined> {
-    const first = this.#values.scan(
-      { prefix: this.#waitQueue },
-      { ...this.#context.calls.withLimits(untraced(options)), limit: 1 },
-    );
-    for await (const leader of first) return leader;
-    return undefined;
+  #keys(call: Call): Keyspace<In, Out> {
+    return new Keyspace(call.internal(), this.#view);
   }
 
   /**
@@ -248,14 +246,15 @@ export class Election<In = Value, Out = DecodedValue<In>> {
   async *observe(
     options: Pick<WatchOptions, 'timeoutMs' | 'signal'> = {},
   ): AsyncGenerator<Entry<Out> | undefined, void, undefined> {
-    // The timeout applies only to the first watch.
-    const resumed = untraced({ ...options, timeoutMs: MAX_TIMER_MS });
+    const { root } = this.#context;
     let yielded: { readonly leader: Entry<Out> | undefined } | null = null;
-    for (let limits = options; ; limits = resumed) {
+    for (let isFirst = true; ; isFirst = false) {
       // The candidates, oldest first, so the first is the leader. Updating a Map entry does not change its
       // position.
       const candidates = new Map<string, Entry<Out>>();
-      const watch = this.#values.watch({ prefix: this.#waitQueue }, { ...limits, from: 'snapshot' });
+      // The timeout and the trace apply only to the first watch.
+      const terms = { ...options, from: 'snapshot', ...(!isFirst && { timeoutMs: Infinity }) } as const;
+      const watch = this.#keys(isFirst ? root : root.untraced()).watch({ prefix: this.#waitQueue }, terms);
       try {
         for await (const batch of watch) {
           for (const { key, entry } of batch.events) {
@@ -287,7 +286,7 @@ function isFenced(error: unknown): error is QuorateError {
  */
 export class Leadership<In = Value> extends LockHandle {
   readonly #context: CoordinationContext;
-  readonly #values: Pick<Keyspace<In, unknown>, 'put'>;
+  readonly #view: KeyspaceView<In, unknown>;
 
   static {
     defineMethods<Leadership<unknown>, keyof LockHandle>(this, {
@@ -297,10 +296,10 @@ export class Leadership<In = Value> extends LockHandle {
   }
 
   /** Applications call `campaign` instead. @internal */
-  constructor(context: CoordinationContext, held: AcquiredLock, values: Pick<Keyspace<In, unknown>, 'put'>) {
+  constructor(context: CoordinationContext, held: AcquiredLock, view: KeyspaceView<In, unknown>) {
     super(context, held);
     this.#context = context;
-    this.#values = values;
+    this.#view = view;
   }
 
   /**
@@ -312,9 +311,9 @@ export class Leadership<In = Value> extends LockHandle {
    */
   async proclaim(value: In, options: CallOptions = {}): Promise<void> {
     const sequentialKey = sequentialKeyText(this.waitQueue, this.token);
-    const terms = { ...this.#context.calls.limits(untraced(options)), keepLease: true, fence: this };
-    const written = this.#values.put(sequentialKey, value, terms);
-    await namedCall(this.#context.calls, 'proclaim', this.waitQueue, written);
+    await namedCall(this.#context.root.with(options), 'proclaim', this.waitQueue, (call) =>
+      new Keyspace(call.internal(), this.#view).put(sequentialKey, value, { keepLease: true, fence: this }),
+    );
   }
 
   /** Gives up the leadership, and ends the `lead` call that it belongs to. An alias of `release`. */

@@ -9,7 +9,7 @@ import { type Key, keyText } from '../arguments/keys.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
 import { defineMethods } from '../arguments/methods.ts';
 import type { CallOptions, LockIdentifier, LockToken } from '../arguments/options.ts';
-import type { RequestSender } from '../requests/request-sender.ts';
+import type { Call } from '../requests/call.ts';
 import { checkNotAborted, unwrapReadResponse, unwrapWriteResponse } from '../requests/responses.ts';
 
 /** A fenced prefix, as returned by `fences.list`. */
@@ -40,7 +40,7 @@ const NO_OPTIONS = {};
  * token of a lock.
  */
 export class Fences {
-  readonly #calls: RequestSender;
+  readonly #root: Call;
   readonly #view: KeyspaceView<never, unknown>;
 
   static {
@@ -53,8 +53,8 @@ export class Fences {
   }
 
   /** Applications use `db.fences` instead. @internal */
-  constructor(calls: RequestSender, view: KeyspaceView<never, unknown>) {
-    this.#calls = calls;
+  constructor(root: Call, view: KeyspaceView<never, unknown>) {
+    this.#root = root;
     this.#view = view;
   }
 
@@ -74,7 +74,7 @@ export class Fences {
       prefix: this.#view.key(prefix),
       waitQueue: toWaitQueuePrefix(waitQueue, this.#view),
     } as const;
-    unwrapWriteResponse('fenceSet', await this.#calls.write(options, operation));
+    unwrapWriteResponse('fenceSet', await this.#root.with(options).write(operation));
   }
 
   /**
@@ -86,7 +86,7 @@ export class Fences {
    */
   async remove(prefix: Key, options: CallOptions = NO_OPTIONS): Promise<boolean> {
     const operation = { type: 'fenceRemove', prefix: this.#view.key(prefix) } as const;
-    return unwrapWriteResponse('fenceRemove', await this.#calls.write(options, operation)).removed;
+    return unwrapWriteResponse('fenceRemove', await this.#root.with(options).write(operation)).removed;
   }
 
   /**
@@ -97,7 +97,7 @@ export class Fences {
   async *list(options: CallOptions = NO_OPTIONS): AsyncGenerator<FencedPrefixInfo, void, undefined> {
     let after: Uint8Array | null = null;
     for (;;) {
-      const response = await this.#calls.read(options, () => ({ type: 'fenceList', after }));
+      const response = await this.#root.with(options).read({ type: 'fenceList', after });
       const { fences, more }: { fences: readonly FencedPrefixWithCreator[]; more: boolean } =
         unwrapReadResponse('fenceList', response).result;
       for (const { prefix, waitQueue, principal } of fences) {
@@ -116,10 +116,10 @@ export class Fences {
    * @internal
    */
   async verify(grant: LockToken, options: CallOptions = NO_OPTIONS): Promise<VerifyResult> {
-    const response = await this.#calls.read(options, () => ({
+    const response = await this.#root.with(options).read({
       type: 'fenceVerify',
       ...toFence(grant, this.#view),
-    }));
+    });
     const { holds, current } = unwrapReadResponse('fenceVerify', response).result;
     return { holds, current: current ?? undefined };
   }

@@ -2,27 +2,29 @@
 
 import { invalidArgumentError } from '../../wire/errors.ts';
 import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
+import type { KeyspaceView } from '../arguments/keyspace-view.ts';
 import { defineMethods } from '../arguments/methods.ts';
-import type { CallOptions } from '../arguments/options.ts';
 import { defineCustomInspect } from '../arguments/print.ts';
 import type { Value } from '../arguments/values.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
 import { isLeaseGone, type Lease } from '../leases/lease.ts';
 import type { FirstWrite, LeaseRenewer } from '../leases/lease-renewer.ts';
-import type { Leases } from '../leases/leases.ts';
-import { CLEANUP_LIMITS, type RequestSender } from '../requests/request-sender.ts';
+import type { Call } from '../requests/call.ts';
+import type { EngineDriver } from '../requests/driver.ts';
+import { waitAtMost } from '../requests/waits.ts';
 import type { LockKeyMonitor } from './lock-key-monitor.ts';
 import { addErrorContext, namedCall } from './named-errors.ts';
-import { WaitDeadline, type WaitOptions } from './wait-deadline.ts';
+import { Waiter, type WaitOptions } from './waiter.ts';
 
 /** The client components that locks, elections, semaphores and queues share. */
 export interface CoordinationContext {
   /** Has the timeout of the view. All other components belong to the client, and have its timeout. */
-  readonly calls: RequestSender;
+  readonly root: Call;
   /** The whole store, without a codec. */
-  readonly store: Keyspace<Value, Uint8Array>;
-  readonly leases: Leases;
+  readonly view: KeyspaceView<Value, Uint8Array>;
+  /** Returns the keys of that view, whose methods are internal steps of `call`. */
+  readonly store: (call: Call) => Keyspace<Value, Uint8Array>;
   readonly renewer: LeaseRenewer;
   readonly monitor: LockKeyMonitor;
   /** The default for the `label` option: the text that identifies this client as a lock holder or waiter. */
@@ -72,7 +74,7 @@ export class LockHandle implements AsyncDisposable {
   readonly waitQueue: string;
   /** The fencing token: a revision that is higher than the tokens of all earlier holders. */
   readonly token: number;
-  readonly #calls: RequestSender;
+  readonly #driver: EngineDriver;
   readonly #lease: Lease;
   readonly #stopMonitoring: () => void;
   readonly #beforeRelease: (() => void) | undefined;
@@ -99,12 +101,12 @@ export class LockHandle implements AsyncDisposable {
     const { waitQueue, token, sequentialKey, lease } = held;
     this.waitQueue = waitQueue;
     this.token = token;
-    this.#calls = context.calls;
+    this.#driver = context.root.driver;
     this.#lease = lease;
     this.#beforeRelease = held.beforeRelease;
     lease.explainLoss = (reason) => addErrorContext(waitQueue, reason, ' was lost');
     this.#stopMonitoring = context.monitor.monitor({ key: sequentialKey, revision: token }, lease);
-    lease.onUnobservedLoss = context.calls.driver.warn;
+    lease.onUnobservedLoss = this.#driver.warn;
   }
 
   /**
@@ -135,7 +137,7 @@ export class LockHandle implements AsyncDisposable {
     this.#stopMonitoring();
     // Always revoke the lease: even if this client considers it lost, it may still exist in the cluster. A
     // lost lease is revoked in the background, without waiting.
-    this.#released ??= this.#calls.driver.trace('release', this.waitQueue, () => this.#lease.end());
+    this.#released ??= this.#driver.trace('release', this.waitQueue, () => this.#lease.end());
     if (!this.lost.aborted) await this.#released;
   }
 
@@ -145,23 +147,20 @@ export class LockHandle implements AsyncDisposable {
   }
 }
 
-/**
- * The context of one attempt to acquire a lock or similar resource: the lease for its keys, the caller's
- * deadline and abort signal (`deadline`), and a text that identifies this client (`label`).
- */
+/** One attempt to acquire a lock or similar resource: the lease for its keys, and the label of this client. */
 export interface AcquireAttempt {
   readonly lease: Lease;
-  readonly deadline: WaitDeadline;
+  readonly waiter: Waiter;
   readonly label: string;
 }
 
 /** The two steps by which a client acquires a lock or similar resource. */
 export interface AcquireSteps<Joined, Acquired> {
+  /** The names of the call and its resource, for traces and errors. */
+  readonly operation: string;
+  readonly waitQueue: string;
   /** Sends the write that creates the client's key. It shares a commit with the grant of the lease. */
-  readonly join: (
-    key: { readonly lease: bigint; readonly label: string },
-    limits: CallOptions,
-  ) => Promise<Joined>;
+  readonly join: (key: { readonly lease: bigint; readonly label: string }, call: Call) => Promise<Joined>;
   /** Continues from the result of that write, and waits if necessary. */
   readonly acquire: (joined: Joined, attempt: AcquireAttempt) => Acquired | Promise<Acquired>;
 }
@@ -174,46 +173,45 @@ export interface AcquireSteps<Joined, Acquired> {
  */
 export async function acquireWithLease<Joined, Acquired>(
   context: CoordinationContext,
-  operation: string,
-  waitQueue: string,
+  call: Call,
+
   options: LockOptions,
   steps: AcquireSteps<Joined, Acquired>,
 ): Promise<Acquired> {
   const { ttlMs = DEFAULT_LOCK_TTL_MS, label = context.label } = options;
   if (typeof label !== 'string') throw invalidArgumentError('"label" must be a string');
-  const deadline = new WaitDeadline(context.calls, waitQueue, options);
-  const acquired = attemptUntilDone(context, { ttlMs, label, deadline }, steps);
-  return await namedCall(context.calls, operation, waitQueue, acquired);
+  const { operation, waitQueue } = steps;
+  return await namedCall(call, operation, waitQueue, (untraced) =>
+    attemptUntilDone(context, { ttlMs, label, waiter: new Waiter(untraced, waitQueue) }, steps),
+  );
 }
 
 async function attemptUntilDone<Joined, Acquired>(
-  { calls, renewer }: CoordinationContext,
-  { ttlMs, label, deadline }: Omit<AcquireAttempt, 'lease'> & { readonly ttlMs: number },
+  { root, renewer }: CoordinationContext,
+  { ttlMs, label, waiter }: Omit<AcquireAttempt, 'lease'> & { readonly ttlMs: number },
   { join, acquire }: AcquireSteps<Joined, Acquired>,
 ): Promise<Acquired> {
   const first: FirstWrite<Joined> = {
-    send: (lease, limits) => join({ lease, label }, limits),
+    send: (lease, call) => join({ lease, label }, call),
     recover: async (find, error) => {
       if (!isTransient(error)) throw error;
-      await deadline.backOff(error);
-      return await deadline.repeat(find);
+      await waiter.backOff(error);
+      return await waiter.repeat(find);
     },
   };
   for (;;) {
-    const { lease, write } = await deadline.repeat((limits) =>
-      renewer.grantWith({ ttlMs, ...limits }, first),
-    );
+    const { lease, write } = await waiter.repeat((call) => renewer.grantWith(call, ttlMs, first));
     try {
-      const joined = await deadline.retry(write);
+      const joined = await waiter.retry(write);
       lease.lost.throwIfAborted();
-      return await acquire(joined, { lease, deadline, label });
+      return await acquire(joined, { lease, waiter, label });
     } catch (error) {
-      await calls.waitAtMost(lease.end(), CLEANUP_LIMITS);
-      if (isTransient(error)) await deadline.backOff(error);
+      await waitAtMost(root.driver, lease.end());
+      if (isTransient(error)) await waiter.backOff(error);
       else if (!lease.lost.aborted && !isLeaseGone(error)) throw error;
       // A lease that this client has given up can outlast an outage. The next attempt would then wait behind
       // its own old key.
-      await deadline.revoke(lease);
+      await waiter.revoke(lease);
     }
   }
 }

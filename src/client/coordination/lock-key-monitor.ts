@@ -16,8 +16,7 @@ import {
 import type { WatchUrgency } from '../engine/state/open-watch.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
 import type { Lease } from '../leases/lease.ts';
-import type { RequestSender } from '../requests/request-sender.ts';
-import { untraced } from '../requests/untraced.ts';
+import type { EngineDriver } from '../requests/driver.ts';
 
 /**
  * The client must notice when the key of a lock that it holds is deleted. It watches at most this many such
@@ -47,12 +46,12 @@ export interface MonitorOptions {
 
 export class LockKeyMonitor {
   readonly #store: Keyspace<Value, Uint8Array>;
-  readonly #calls: RequestSender;
+  readonly #driver: EngineDriver;
   #watches = 0;
 
-  constructor(store: Keyspace<Value, Uint8Array>, calls: RequestSender) {
+  constructor(store: Keyspace<Value, Uint8Array>, driver: EngineDriver) {
     this.#store = store;
-    this.#calls = calls;
+    this.#driver = driver;
   }
 
   /**
@@ -79,7 +78,7 @@ export class LockKeyMonitor {
       void lease.end(undefined, new QuorateError('LEASE_NOT_FOUND', message));
     };
     const poll = async (): Promise<void> => {
-      const seen = await this.#store.getWithMetadata(sequentialKey.key, untraced({})).catch(() => null);
+      const seen = await this.#store.getWithMetadata(sequentialKey.key).catch(() => null);
       if (isOver) return;
       if (seen?.entry !== undefined) options.onPut?.(seen.entry.lease);
       if (seen === null) schedulePoll();
@@ -89,7 +88,7 @@ export class LockKeyMonitor {
       else watch(seen.revision + 1);
     };
     const schedulePoll = (): void => {
-      undo = this.#calls.driver.schedule(lease.ttlMs / RENEWALS_PER_TTL, () => void poll());
+      undo = this.#driver.schedule(lease.ttlMs / RENEWALS_PER_TTL, () => void poll());
     };
     const watch = (from: number): void => {
       if (this.#watches >= MAX_WATCHES) return schedulePoll();
@@ -99,7 +98,7 @@ export class LockKeyMonitor {
       });
     };
     lease.lost.addEventListener('abort', stop, { once: true });
-    undo = this.#calls.driver.schedule(WATCH_AFTER_MS, () => watch(sequentialKey.revision + 1));
+    undo = this.#driver.schedule(WATCH_AFTER_MS, () => watch(sequentialKey.revision + 1));
     return stop;
   }
 
@@ -122,7 +121,7 @@ export class LockKeyMonitor {
       progressMs: urgency === 'low' ? LOW_URGENCY_PROGRESS_INTERVAL_MS : WATCH_PROGRESS_INTERVAL_MS,
       urgency,
     } as const;
-    const stream = this.#calls.driver.watch(terms, Infinity, (news) => {
+    const stream = this.#driver.watch(terms, Infinity, (news) => {
       if (news.type === 'changes') {
         stream.consumed(news.bytes);
         for (const event of news.events) {

@@ -3,7 +3,7 @@
 import { withBigintJson } from '../arguments/bigint-json.ts';
 import type { Entry } from '../arguments/entry.ts';
 import type { CallOptions } from '../arguments/options.ts';
-import { untraced } from '../requests/untraced.ts';
+import { Leases } from '../leases/leases.ts';
 import type { CoordinationContext } from './lock-handle.ts';
 import { namedCall } from './named-errors.ts';
 import { waitQueuePrefixText } from './wait-queue.ts';
@@ -32,30 +32,16 @@ export interface LockStatus {
 }
 
 export async function lockStatus(
-  context: CoordinationContext,
+  { root, store }: CoordinationContext,
   name: string,
   options: CallOptions,
 ): Promise<LockStatus> {
   const prefix = waitQueuePrefixText('lock', name);
-  return await namedCall(context.calls, 'lockStatus', prefix, readStatus(context, prefix, options));
-}
-
-async function readStatus(
-  { store, calls, leases }: CoordinationContext,
-  prefix: string,
-  options: CallOptions,
-): Promise<LockStatus> {
-  const limits = calls.deadline(untraced(options));
-  const waitQueue: LockContender[] = [];
-  for await (const sequentialKey of store.scan({ prefix }, limits())) {
-    // Check the deadline of the whole call: `limits()` throws once it has passed. The scan does not do this,
-    // because its timeout applies to each page separately.
-    limits();
-    waitQueue.push(toContender(sequentialKey));
-  }
-  const [holder, ...waiting] = waitQueue;
-  const lease = holder && (await leases.get(holder.lease, limits()));
-  return { holder, remainingMs: lease?.remainingMs, waiting };
+  return await namedCall(root.begin(options), 'lockStatus', prefix, async (call) => {
+    const [holder, ...waiting] = await Array.fromAsync(store(call).scan({ prefix }), toContender);
+    const lease = holder && (await new Leases(call).get(holder.lease));
+    return { holder, remainingMs: lease?.remainingMs, waiting };
+  });
 }
 
 export function toContender(sequentialKey: Entry): LockContender {

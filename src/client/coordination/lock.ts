@@ -11,8 +11,10 @@ export async function lock(
   options: LockOptions,
 ): Promise<LockHandle> {
   const waitQueue = waitQueuePrefixText('lock', name);
-  return await acquireWithLease(context, 'lock', waitQueue, options, {
-    join: ({ lease, label }, limits) => context.store.txn({ do: joinSteps(waitQueue, label, lease) }, limits),
+  return await acquireWithLease(context, context.root.waiting(options), options, {
+    operation: 'lock',
+    waitQueue,
+    join: ({ lease, label }, call) => context.store(call).txn({ do: joinSteps(waitQueue, label, lease) }),
     acquire: async (joined, attempt) =>
       new LockHandle(context, await waitUntilFirst(context, waitQueue, joined, attempt)),
   });
@@ -25,11 +27,13 @@ export async function tryLock(
   options: LockOptions,
 ): Promise<LockHandle | undefined> {
   const waitQueue = waitQueuePrefixText('lock', name);
-  const limited = context.calls.withLimits(options);
-  return await acquireWithLease(context, 'tryLock', waitQueue, limited, {
-    join: ({ lease, label }, limits) => {
+
+  return await acquireWithLease(context, context.root.with(options), options, {
+    operation: 'tryLock',
+    waitQueue,
+    join: ({ lease, label }, call) => {
       const put = { put: waitQueue, value: label, sequential: true, lease } as const;
-      return context.store.txn({ when: [{ prefix: waitQueue, version: 0 }], do: [put] }, limits);
+      return context.store(call).txn({ when: [{ prefix: waitQueue, version: 0 }], do: [put] });
     },
     acquire: ({ succeeded, revision }, { lease }) => {
       const sequentialKey = sequentialKeyText(waitQueue, revision);
@@ -48,7 +52,7 @@ export async function withLock<Result>(
   options: LockOptions,
 ): Promise<Result> {
   checkFunction('the second argument of withLock', work);
-  return await context.calls.driver.trace('withLock', waitQueuePrefixText('lock', name), async () => {
+  return await context.root.driver.trace('withLock', waitQueuePrefixText('lock', name), async () => {
     const held = await lock(context, name, options);
     try {
       const result = await work(held);

@@ -2,22 +2,22 @@
 import { printableMessage } from '../../base/printable.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { describeWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
-import type { RequestSender } from '../requests/request-sender.ts';
+import type { Call } from '../requests/call.ts';
 
 /**
- * Traces `work` as one call, whose requests must be `untraced`. If it fails, its error begins with the name,
- * such as `lock "nightly": …`. `waitQueue` is the lock's key prefix.
+ * Traces `work` as one call, without its requests. If it fails, its error begins with the name, such as
+ * `lock "nightly": …`. `waitQueue` is the lock's key prefix.
  */
 export function namedCall<T>(
-  calls: RequestSender,
+  call: Call,
   operation: string,
   waitQueue: string,
-  work: Promise<T>,
+  work: (call: Call) => Promise<T>,
 ): Promise<T> {
-  const named = work.catch((error: unknown) => {
+  const named = work(call.untraced()).catch((error: unknown) => {
     throw QuorateError.is(error) ? addErrorContext(waitQueue, error) : error;
   });
-  return calls.driver.trace(operation, waitQueue, () => named);
+  return call.driver.trace(operation, waitQueue, () => named);
 }
 
 /** Returns `error` with the name and `event` before its message, unless the message already has the name. */

@@ -8,8 +8,7 @@
  *   our lease, deleted, none               was lost, and the registration starts again
  */
 import { QuorateError } from '../../wire/errors.ts';
-import type { CallOptions } from '../arguments/options.ts';
-import { untraced } from '../requests/untraced.ts';
+import type { Call } from '../requests/call.ts';
 import type { CoordinationContext } from './lock-handle.ts';
 
 /** How many versions are searched for the last lease, which a poll or a watch that lags may have missed. */
@@ -29,15 +28,15 @@ export interface RegistrationPut {
  * key or deletes it.
  */
 export async function writeIfDetached(
-  { calls, store }: CoordinationContext,
+  { store }: CoordinationContext,
+  call: Call,
   put: RegistrationPut,
-  options: CallOptions,
   write: (revision: number) => Promise<unknown>,
 ): Promise<void> {
   // The deadline ends the loop if another client keeps writing the key.
-  const limits = calls.startTimeout(calls.base.limits(options));
+  const keys = store(call.start());
   for (;;) {
-    const { versions } = await store.history(put.key, untraced({ ...limits(), limit: HISTORY_LIMIT }));
+    const { versions } = await keys.history(put.key, { limit: HISTORY_LIMIT });
     const current = versions[0]?.entry;
     if (current?.lease !== 0n || current.createRevision > put.revision) return;
     const lastLease = versions.find(({ entry }) => entry?.lease !== 0n)?.entry?.lease ?? put.seenLease;

@@ -4,13 +4,13 @@ import { QuorateError } from '../../wire/errors.ts';
 import type { Operation } from '../../wire/messages/client-protocol.ts';
 import { checkFunction } from '../arguments/checked-options.ts';
 import { keyText } from '../arguments/keys.ts';
-import type { CallOptions } from '../arguments/options.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
+import { CLEANUP_TIMEOUT_MS } from '../engine/rules/timeouts-and-limits.ts';
 import { isLeaseGone } from '../leases/lease.ts';
+import type { Call } from '../requests/call.ts';
 import type { Registration } from '../requests/registered-keys.ts';
-import { CLEANUP_LIMITS } from '../requests/request-sender.ts';
 import { unwrapWriteResponse } from '../requests/responses.ts';
-import { untraced } from '../requests/untraced.ts';
+import { pause, waitAtMost } from '../requests/waits.ts';
 import { type CoordinationContext, DEFAULT_LOCK_TTL_MS } from './lock-handle.ts';
 import { addErrorContext } from './named-errors.ts';
 import { type RegistrationPut, writeIfDetached } from './registered-key.ts';
@@ -59,7 +59,7 @@ export async function keepRegistered(
   value: Uint8Array,
   options: RegistrationOptions,
 ): Promise<void> {
-  const { onError = (error) => context.calls.driver.warn(error) } = options;
+  const { onError = (error) => context.root.driver.warn(error) } = options;
   checkFunction('onError', onError);
   // Copy the bytes, because the caller may change them before they are written again.
   const registration: Registration = {
@@ -68,10 +68,10 @@ export async function keepRegistered(
     revision: 0,
     writes: new Set(),
   };
-  const unregister = context.calls.registeredKeys.add(registration);
+  const unregister = context.root.registeredKeys.add(registration);
   try {
     for await (const error of registerUntilStopped(context, registration, options)) {
-      await context.calls.outsideTransact(() => onError(error));
+      await context.root.outsideTransact(() => onError(error));
     }
   } finally {
     unregister();
@@ -84,15 +84,17 @@ async function* registerUntilStopped(
   registration: Registration,
   options: RegistrationOptions,
 ): AsyncGenerator<QuorateError, void, undefined> {
-  const { calls, renewer } = context;
+  const { renewer } = context;
+  const { base, driver } = context.root;
   const { signal } = options;
-  const wasClosed = calls.driver.isClosed;
+  const wasClosed = driver.isClosed;
   const isStopped = (): boolean => signal?.aborted === true || (renewer.isClosing && !wasClosed);
   let timeoutMs: number | undefined;
   let failureCount = 0;
   do {
     try {
-      for await (const loss of registerOnce(context, registration, { ...options, timeoutMs })) {
+      const call = base.untraced().with({ signal, timeoutMs });
+      for await (const loss of registerOnce(context, call, registration, options)) {
         if (!isStopped()) yield loss;
       }
       failureCount = 0;
@@ -101,17 +103,16 @@ async function* registerUntilStopped(
       if (isStopped()) return;
       const named = addErrorContext(keyText(registration.key), error, ' could not be registered');
       if (error.code !== 'TOO_MANY_LEASES' && !isLeaseGone(error) && !isTransient(error)) throw named;
-      timeoutMs =
-        error.code === 'TIMEOUT' ? Math.max(SLOW_TIMEOUT_MS, calls.base.limits({}).timeoutMs) : undefined;
+      timeoutMs = error.code === 'TIMEOUT' ? Math.max(SLOW_TIMEOUT_MS, base.timeoutMs) : undefined;
       failureCount += 1;
       yield named;
     }
     const backoffMs = exponentialBackoffMs(RETRY_DELAY_MS, failureCount, MAX_RETRY_DELAY_MS);
-    const delayMs = failureCount === 0 ? backoffMs : withEqualJitter(backoffMs, calls.driver.random());
-    if (!isStopped()) await calls.pause(delayMs, { timeoutMs: delayMs, signal });
+    const delayMs = failureCount === 0 ? backoffMs : withEqualJitter(backoffMs, driver.random());
+    if (!isStopped()) await pause(driver, delayMs, signal);
     // A write that was applied before the loss may still be acknowledged. Each ends by its own timeout.
     const written = Promise.allSettled(registration.writes);
-    if (!isStopped()) await calls.waitAtMost(written, { timeoutMs: Infinity, signal });
+    if (!isStopped()) await waitAtMost(driver, written, Infinity, signal);
   } while (!isStopped());
 }
 
@@ -122,26 +123,25 @@ async function* registerUntilStopped(
  */
 async function* registerOnce(
   context: CoordinationContext,
+  call: Call,
   registration: Registration,
-  { ttlMs = DEFAULT_LOCK_TTL_MS, signal, timeoutMs }: RegistrationOptions & CallOptions,
+  { ttlMs = DEFAULT_LOCK_TTL_MS }: RegistrationOptions,
 ): AsyncGenerator<QuorateError, void, undefined> {
-  const { calls, renewer, store, monitor } = context;
+  const { renewer, store, monitor } = context;
+  const { base, driver, signal } = call;
   const { key } = registration;
   const lossError = (reason: QuorateError, event: string): QuorateError => {
     const cause = addErrorContext(keyText(key), reason, event);
     return new QuorateError('LEASE_NOT_FOUND', cause.message, { cause });
   };
-  const limits = untraced({ signal, timeoutMs });
-  const { lease, write } = await renewer.grantWith(
-    { ...limits, ttlMs },
-    {
-      send: (id) => restore(context, registration, { ...limits, lease: id }),
-      recover: async (_, error) => {
-        if (!keepsLeaseAfter(error)) throw error;
-        return undefined;
-      },
+
+  const { lease, write } = await renewer.grantWith(call, ttlMs, {
+    send: (id) => restore(context, call, registration, id),
+    recover: async (_, error) => {
+      if (!keepsLeaseAfter(error)) throw error;
+      return undefined;
     },
-  );
+  });
   let stopMonitoring: (() => void) | undefined;
   let wake: (() => void) | undefined;
   const ended = new AbortController();
@@ -150,19 +150,19 @@ async function* registerOnce(
     wake?.();
   };
   lease.onOverdue = () => wake?.();
-  const stopListening = [signal, lease.lost].map((cause) => calls.driver.onAbort(cause, end));
+  const stopListening = [signal, lease.lost].map((cause) => driver.onAbort(cause, end));
   if (signal?.aborted === true || lease.lost.aborted) end();
   try {
-    const { revision } = await write(limits);
+    const { revision } = await write(call);
     const put: RegistrationPut = { key, lease: lease.id, revision, seenLease: lease.id };
     let mayBeDetached = false;
     lease.afterRevoke = async (deletedCount) => {
       const wasLost = lease.lost.aborted && !renewer.isClosing;
       if (deletedCount > 0 || wasLost) return;
       // The revocation leaves a detached key behind.
-      const cleanup = untraced(CLEANUP_LIMITS);
-      await writeIfDetached(context, put, cleanup, (ifRevision) =>
-        store.delete(key, { ...cleanup, ifRevision }),
+      const cleanup = base.untraced().withTimeout(CLEANUP_TIMEOUT_MS);
+      await writeIfDetached(context, cleanup, put, (ifRevision) =>
+        store(cleanup).delete(key, { ifRevision }),
       );
     };
     const onPut = (putLease: bigint): void => {
@@ -199,7 +199,7 @@ async function* registerOnce(
     for (const stop of stopListening) stop();
     // A lost lease may still exist. It is left to expire, so that the next put takes its key over without a
     // deletion.
-    if (!lease.lost.aborted) await calls.waitAtMost(lease.end(), CLEANUP_LIMITS);
+    if (!lease.lost.aborted) await waitAtMost(driver, lease.end());
   }
 }
 
@@ -208,17 +208,18 @@ async function* registerOnce(
  * any, an existing key keeps its value.
  */
 async function restore(
-  { calls, store }: CoordinationContext,
+  { store }: CoordinationContext,
+  call: Call,
   { key, value, writes }: Registration,
-  options: CallOptions & { readonly lease: bigint },
+  lease: bigint,
 ): Promise<{ readonly revision: number }> {
-  if (writes.size === 0) return await store.put(key, value, options);
-  const attach = attachStep(key, options.lease);
+  if (writes.size === 0) return await store(call).put(key, value, { lease });
+  const attach = attachStep(key, lease);
   const when = [
     { target: { start: key, end: null }, operator: '=', operand: { type: 'version', number: 0 } },
   ] as const;
   const txn = { type: 'txn', when, do: [{ ...attach, value }], otherwise: [attach] } as const;
-  return unwrapWriteResponse('txn', await calls.base.write(options, txn));
+  return unwrapWriteResponse('txn', await call.write(txn));
 }
 
 /** Returns a put that attaches a key to a lease. The key keeps its value, and loses its TTL. */
@@ -240,21 +241,20 @@ async function* reattach(
   put: RegistrationPut,
   signal: AbortSignal,
 ): AsyncGenerator<QuorateError, void, undefined> {
-  const { calls } = context;
-  const options = untraced({ signal });
+  const call = context.root.base.untraced().with({ signal });
   try {
-    await writeIfDetached(context, put, options, async (modRevision) => {
+    await writeIfDetached(context, call, put, async (modRevision) => {
       const operation = {
         ...attachStep(put.key, put.lease),
         conditions: [{ type: 'revision', modRevision }],
       } as const;
-      unwrapWriteResponse('put', await calls.base.write(options, operation));
+      unwrapWriteResponse('put', await call.write(operation));
     });
   } catch (error) {
     if (signal.aborted) return;
     if (!isTransient(error)) throw error;
     yield addErrorContext(keyText(put.key), error, ' could not be attached to its lease again');
-    const delayMs = withEqualJitter(MAX_RETRY_DELAY_MS, calls.driver.random());
-    await calls.pause(delayMs, { timeoutMs: delayMs, signal });
+    const delayMs = withEqualJitter(MAX_RETRY_DELAY_MS, call.driver.random());
+    await pause(call.driver, delayMs, signal);
   }
 }

@@ -8,13 +8,12 @@
  */
 import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import { checkInteger, LOCK_OPTIONS } from '../arguments/checked-options.ts';
-import { VIEW_PROPERTY } from '../arguments/keyspace-view.ts';
 import { defineMethods } from '../arguments/methods.ts';
-import type { CallOptions } from '../arguments/options.ts';
 import { defineCustomInspect } from '../arguments/print.ts';
 import { toTxn } from '../keyspace/txn-encode.ts';
 import { txnResult } from '../keyspace/txn-results.ts';
 import type { PutStep, TxnResult } from '../keyspace/txn-types.ts';
+import type { Call } from '../requests/call.ts';
 import { unwrapWriteResponse } from '../requests/responses.ts';
 import {
   type AcquireAttempt,
@@ -75,8 +74,10 @@ export class Semaphore {
    * - `TOO_MANY_LEASES` if the client's principal has reached its lease quota.
    */
   async acquire(options: LockOptions = {}): Promise<LockHandle> {
-    return await acquireWithLease(this.#context, 'acquire', this.#waitQueue, options, {
-      join: ({ lease, label }, limits) => this.#takeOrJoin(lease, label, limits),
+    return await acquireWithLease(this.#context, this.#context.root.waiting(options), options, {
+      operation: 'acquire',
+      waitQueue: this.#waitQueue,
+      join: ({ lease, label }, call) => this.#takeOrJoin(call, lease, label),
       acquire: async (first, attempt) => {
         const token = first.succeeded ? first.revision : await this.#takeInTurn(first, attempt);
         const key = sequentialKeyText(this.#held, token);
@@ -91,8 +92,8 @@ export class Semaphore {
   }
 
   /** Succeeds with a permit if one is free and nobody waits. Otherwise joins the wait queue. */
-  async #takeOrJoin(lease: bigint, label: string, limits: CallOptions): Promise<TxnResult<Take, Join>> {
-    const view = this.#context.store[VIEW_PROPERTY];
+  async #takeOrJoin(call: Call, lease: bigint, label: string): Promise<TxnResult<Take, Join>> {
+    const { view } = this.#context;
     const txn = { do: [this.#permit(lease, label)], otherwise: joinSteps(this.#next, label, lease) };
     // The SDK's `txn` cannot compare the number of keys.
     const hasFewer = (prefix: string, number: number) =>
@@ -101,19 +102,19 @@ export class Semaphore {
       ...toTxn(txn, view),
       when: [hasFewer(this.#next, 1), hasFewer(this.#held, this.#permits)],
     };
-    const response = await this.#context.calls.base.write(limits, operation);
+    const response = await call.write(operation);
     return txnResult<Take, Join, Uint8Array>(txn, unwrapWriteResponse('txn', response, operation), view);
   }
 
   /** Waits in the wait queue, takes a permit, and returns its fencing token. */
   async #takeInTurn(joined: Joined, attempt: AcquireAttempt): Promise<number> {
-    const { lease, deadline, label } = attempt;
+    const { lease, waiter, label } = attempt;
     const first = await waitUntilFirst(this.#context, this.#next, joined, attempt);
     await this.#waitForPermit(attempt);
     const take = {
       do: [this.#permit(lease.id, label), { delete: first.sequentialKey, fence: first }],
     } as const;
-    return (await deadline.retry((limits) => this.#context.store.txn(take, limits))).revision;
+    return (await waiter.retry((call) => this.#context.store(call).txn(take))).revision;
   }
 
   #permit(lease: bigint, label: string): PutStep {
@@ -124,16 +125,16 @@ export class Semaphore {
    * While a client waits, only the first one takes a permit, so the number of holders can only fall
    * meanwhile.
    */
-  async #waitForPermit({ lease, deadline }: AcquireAttempt): Promise<void> {
+  async #waitForPermit({ lease, waiter }: AcquireAttempt): Promise<void> {
     const held = { prefix: this.#held };
     for (;;) {
-      const { results, revision } = await deadline.repeat((limits) =>
-        this.#context.store.txn({ do: [{ count: held }] }, limits),
+      const { results, revision } = await waiter.repeat((call) =>
+        this.#context.store(call).txn({ do: [{ count: held }] }),
       );
       let [holders] = results;
       const until = (): boolean => (holders -= 1) < this.#permits;
       if (holders >= this.#permits) {
-        await deadline.waitForDeletions({ range: held, revision, until }, lease.lost);
+        await waiter.waitForDeletions({ range: held, revision, until }, lease.lost);
       }
       if (holders < this.#permits) return;
     }

@@ -49,7 +49,7 @@ export async function waitUntilFirst(
   { store }: CoordinationContext,
   waitQueue: string,
   { revision: token, results }: Joined,
-  { lease, deadline }: AcquireAttempt,
+  { lease, waiter }: AcquireAttempt,
 ): Promise<AcquiredLock> {
   const own = sequentialKeyText(waitQueue, token);
   const end = `${own}\0`;
@@ -63,7 +63,7 @@ export async function waitUntilFirst(
     let knowsAll = !seen.page.more;
     const isDecided = (): boolean => !keys.has(own) || (knowsAll && keys.size === 1);
     const readAgain = async (): Promise<void> => {
-      const [page] = (await store.txn(query, deadline.limits())).results;
+      const [page] = (await store(waiter.call).txn(query)).results;
       for (const key of keys) if (!page.entries.some((entry) => entry.key === key)) keys.delete(key);
       knowsAll = !page.more && page.entries.every(({ key }) => watched.has(key));
     };
@@ -74,11 +74,11 @@ export async function waitUntilFirst(
       if (!knowsAll && keys.has(own)) await (reading ??= readAgain());
       return !knowsAll || isDecided();
     };
-    if (!isDecided()) await deadline.waitForDeletions({ range, revision: seen.revision, until }, lease.lost);
+    if (!isDecided()) await waiter.waitForDeletions({ range, revision: seen.revision, until }, lease.lost);
     if (!keys.has(own)) throw new QuorateError('LEASE_NOT_FOUND', 'position in the wait queue was lost');
     lease.lost.throwIfAborted();
     if (isDecided()) return { waitQueue, token, sequentialKey: own, lease };
-    const read = await deadline.repeat((limits) => store.txn(query, limits));
+    const read = await waiter.repeat((call) => store(call).txn(query));
     seen = { revision: read.revision, page: read.results[0] };
   }
 }

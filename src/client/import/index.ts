@@ -2,7 +2,6 @@
  * `quorate-kv/import`: writes many keys at once. It has its own entry point, because few applications need it,
  * and every web page would have to load a method of the client.
  */
-
 import { checkArgumentCount } from '../../input/extra-arguments.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
 import { withCallerStack } from '../arguments/caller-stack.ts';

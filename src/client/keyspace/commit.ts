@@ -8,10 +8,10 @@
  */
 import { QuorateError } from '../../wire/errors.ts';
 import type { Compare, Fence, KeyRange, Operation } from '../../wire/messages/client-protocol.ts';
-import type { TimeoutAndSignal } from '../arguments/checked-options.ts';
 import { withFenceErrorContext } from '../arguments/fence.ts';
 import type { CompletionTarget } from '../arguments/job-options.ts';
-import { CLEANUP_LIMITS, type RequestSender } from '../requests/request-sender.ts';
+import { CLEANUP_TIMEOUT_MS } from '../engine/rules/timeouts-and-limits.ts';
+import type { Call } from '../requests/call.ts';
 import { unwrapReadResponse, unwrapWriteResponse } from '../requests/responses.ts';
 import { splitStep } from '../requests/split-steps.ts';
 import type { BufferedTxn } from './transact.ts';
@@ -24,10 +24,9 @@ type DeleteStep = Extract<Operation, { type: 'delete' }>;
  * is the `fence` option of the call.
  */
 export async function commitTransaction(
-  calls: RequestSender,
+  call: Call,
   { when, do: writes, jobs }: BufferedTxn,
   fenced: { readonly fence?: Fence },
-  limits: TimeoutAndSignal,
 ): Promise<number | null> {
   for (const job of jobs) job.checkUnfinished();
   // A step carries one fence. Without writes, a second deletion of a payload carries that of the call.
@@ -37,8 +36,8 @@ export async function commitTransaction(
     splitStep(Array.isArray(step) ? step : [step], (part) => ({ ...part, ...fenced })),
   );
   const steps = [...jobs.map(completionOf), ...fencedSteps];
-  const sent = calls
-    .write(limits, { type: 'txn', when, do: steps, otherwise: [] })
+  const sent = call
+    .write({ type: 'txn', when, do: steps, otherwise: [] })
     .then((response) => unwrapWriteResponse('txn', response));
   const { succeeded, revision } = await sent.catch((error: unknown) => {
     if (QuorateError.is(error)) throwIfJobRejected(error, jobs);
@@ -54,21 +53,16 @@ export async function commitTransaction(
  * the commit does not name it, so this function evaluates each comparison again in a read. Returns undefined
  * if that read fails, or if all comparisons hold again.
  */
-export async function findConflict(
-  calls: RequestSender,
-  when: readonly Compare[],
-  limits: () => TimeoutAndSignal,
-): Promise<KeyRange | undefined> {
+export async function findConflict(call: Call, when: readonly Compare[]): Promise<KeyRange | undefined> {
   const first = when[0]?.target;
   if (when.every(({ target }) => target === first)) return first;
   const empty = { type: 'txn', when: [], do: [], otherwise: [] } as const;
   // Nested comparisons count against `maxTxnOps`, so all of them may not fit into one request.
   const middle = Math.floor(when.length / 2);
   const searches = [when.slice(0, middle), when.slice(middle)].map(async (half) => {
-    const { timeoutMs, signal } = limits();
-    const brief = { timeoutMs: Math.min(timeoutMs, CLEANUP_LIMITS.timeoutMs), signal };
+    const brief = call.withTimeout(Math.min(call.nextTimeoutMs(), CLEANUP_TIMEOUT_MS));
     const query = { ...empty, do: half.map((compare) => ({ ...empty, when: [compare] })) };
-    const { results } = unwrapReadResponse('txn', await calls.read(brief, () => query)).result;
+    const { results } = unwrapReadResponse('txn', await brief.read(query)).result;
     return half[results.findIndex((result) => result.type === 'txn' && !result.succeeded)]?.target;
   });
   // The caller must get CONFLICT even if the search fails.

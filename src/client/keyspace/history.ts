@@ -3,13 +3,13 @@
  * at each.
  */
 import { QuorateError } from '../../wire/errors.ts';
-import { checkInteger, type TimeoutAndSignal } from '../arguments/checked-options.ts';
+import { checkInteger } from '../arguments/checked-options.ts';
 import type { Entry } from '../arguments/entry.ts';
 import type { Key } from '../arguments/keys.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import { MAX_BATCH_ITEMS, readInBatches } from '../requests/batched-reads.ts';
-import type { RequestSender } from '../requests/request-sender.ts';
+import type { Call } from '../requests/call.ts';
 import { unexpectedResponse, unwrapReadResponse } from '../requests/responses.ts';
 
 /** Options of `history`. */
@@ -65,7 +65,7 @@ export interface KeyHistory<Out = Uint8Array> {
 const DEFAULT_LIMIT = 100;
 
 export async function readHistory<Out>(
-  calls: RequestSender,
+  call: Call,
   view: KeyspaceView<never, Out>,
   key: Key,
   options: HistoryOptions,
@@ -75,13 +75,13 @@ export async function readHistory<Out>(
   let maxRevision =
     options.maxRevision === undefined ? 0 : checkInteger('maxRevision', options.maxRevision, 1);
   const stored = view.key(key);
-  const limits = calls.deadline(options);
+
   const versions: KeyVersion<Out>[] = [];
   for (;;) {
     const page = Math.min(MAX_BATCH_ITEMS, limit - versions.length);
     const query = { type: 'keyHistory', key: stored, maxRevision, limit: page } as const;
-    const { result } = unwrapReadResponse('keyHistory', await calls.read(limits(), () => query));
-    const read = (revisions: readonly number[]) => readVersions(calls, view, stored, revisions, limits());
+    const { result } = unwrapReadResponse('keyHistory', await call.read(query));
+    const read = (revisions: readonly number[]) => readVersions(call, view, stored, revisions);
     try {
       versions.push(...(await Array.fromAsync(readInBatches(result.revisions, read))));
     } catch (error) {
@@ -97,15 +97,14 @@ export async function readHistory<Out>(
 }
 
 async function readVersions<Out>(
-  calls: RequestSender,
+  call: Call,
   view: KeyspaceView<never, Out>,
   key: Uint8Array,
   revisions: readonly number[],
-  limits: TimeoutAndSignal,
 ): Promise<readonly KeyVersion<Out>[]> {
   const read = { type: 'get', keys: [key] } as const;
   const steps = revisions.map((revision) => ({ type: 'historical', revision, read }) as const);
-  const response = await calls.read(limits, () => ({ type: 'txn', when: [], do: steps, otherwise: [] }));
+  const response = await call.read({ type: 'txn', when: [], do: steps, otherwise: [] });
   const { results } = unwrapReadResponse('txn', response).result;
   return revisions.map((revision, index) => {
     const step = results[index];

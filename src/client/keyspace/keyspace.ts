@@ -6,9 +6,9 @@ import { REVISION_BOUNDS } from '../../wire/operations/revision-bounds.ts';
 import { isReadOnly } from '../../wire/operations/txn-check.ts';
 import {
   CALL_OPTIONS,
-  type CheckedScanOptions,
   checkAmount,
   checkArray,
+  checkAtRevision,
   checkBoolean,
   checkFunction,
   checkInteger,
@@ -20,7 +20,6 @@ import {
   PUT_OPTIONS,
   READ_OPTIONS,
   sequentialOptionOf,
-  type TimeoutAndSignal,
   toConditions,
   toLifetimeFields,
   toTtlField,
@@ -47,12 +46,12 @@ import type { Range } from '../arguments/ranges.ts';
 import type { DecodedValue, Value } from '../arguments/values.ts';
 import type { ResponseMessage } from '../engine/state/request.ts';
 import { alreadyAbortedError } from '../engine/state/request-errors.ts';
+import type { Call } from '../requests/call.ts';
 import {
   pageFromResponse,
   queryAtRevision,
   recordsFromResponse,
 } from '../requests/read-queries-and-pages.ts';
-import type { RequestSender } from '../requests/request-sender.ts';
 import {
   asReadResponse,
   type DeleteResult,
@@ -93,7 +92,8 @@ const TRANSACT_OPTIONS = [...CALL_OPTIONS, 'maxAttempts', 'fence'] as const;
  * @typeParam Out - The type of the values that reads return.
  */
 export class Keyspace<In = Value, Out = DecodedValue<In>> {
-  readonly #calls: RequestSender;
+  /** The root of the view, or the call of which this object's calls are steps. */
+  readonly #parent: Call;
   readonly #view: KeyspaceView<In, Out>;
   readonly #toPutResult = (response: ResponseMessage, put?: Operation): PutResult<Out> =>
     toPutResult(unwrapWriteResponse('put', response, put), this.#view);
@@ -125,13 +125,13 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
         // This returns the application's own promises.
         outsideTransaction: null,
       },
-      (keys, method, replacement) => keys.#calls.checkOutsideTransact(method, replacement),
+      (keys, method, replacement) => keys.#parent.checkOutsideTransact(method, replacement),
     );
   }
 
   /** Applications call `connect`, `namespace` or `withCodec` instead. @internal */
-  constructor(calls: RequestSender, view: KeyspaceView<In, Out>) {
-    this.#calls = calls;
+  constructor(parent: Call, view: KeyspaceView<In, Out>) {
+    this.#parent = parent;
     this.#view = view;
   }
 
@@ -146,7 +146,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    * @param codec - `json()`, `msgpack()` or a custom codec.
    */
   withCodec<NewIn, NewOut>(codec: Codec<NewIn, NewOut>): Keyspace<NewIn, NewOut> {
-    return new Keyspace(this.#calls, this.#view.withCodec(checkCodec(codec)));
+    return new Keyspace(this.#parent, this.#view.withCodec(checkCodec(codec)));
   }
 
   /**
@@ -186,7 +186,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
       if (terms.conditions.length > 0) toResult = (response) => this.#toPutResult(response, put);
       return put;
     };
-    const written = this.#calls.writeDeferrable(options, operation).then(toResult);
+    const written = this.#parent.with(options).writeDeferrable(operation).then(toResult);
     return withFenceErrorContext(fence, written);
   }
 
@@ -205,7 +205,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
       ttlMs: checkKeyTtl(options.ttlMs),
       ...toFenceField(options, this.#view),
     };
-    const written = this.#calls.write(options, {
+    const written = this.#parent.with(options).write({
       type: 'put',
       key: this.#view.key(key),
       value: 'keep',
@@ -231,7 +231,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    * - `COMPACTED` or `FUTURE_REVISION` if `atRevision` is not available.
    */
   get(key: Key, options: ReadOptions = NO_OPTIONS): Promise<Entry<Out> | undefined> {
-    return this.#get(() => [this.#view.key(key)], options).then(this.#firstEntry);
+    return readKeys(this.#parent.with(options), [this.#view.key(key)], options).then(this.#firstEntry);
   }
 
   /**
@@ -244,7 +244,8 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    * - `COMPACTED` or `FUTURE_REVISION` if `atRevision` is not available.
    */
   async getWithMetadata(key: Key, options: ReadOptions = NO_OPTIONS): Promise<EntryWithMetadata<Out>> {
-    const response = asReadResponse(await this.#get(() => [this.#view.key(key)], options));
+    const call = this.#parent.with(options);
+    const response = asReadResponse(await readKeys(call, [this.#view.key(key)], options));
     const facts = toReadMetadata(response);
     return { entry: this.#firstEntry(response), ...facts, revision: options.atRevision ?? facts.revision };
   }
@@ -267,7 +268,9 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     options: ReadOptions = NO_OPTIONS,
   ): Promise<readonly (Entry<Out> | undefined)[]> {
     if (checkArray('keys', keys).length === 0) return [];
-    return this.#entriesOfResponse(await this.#get(() => this.#encodeKeys(keys), options));
+    const stored = checkKeyCount(keys).map((key) => this.#view.key(key));
+    const response = await readKeys(this.#parent.with(options), stored, options);
+    return recordsFromResponse(response).map((record) => this.#view.entryOrNone(record));
   }
 
   /**
@@ -278,7 +281,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    * @param options - The maximum number of versions, and the revision to start from.
    */
   async history(key: Key, options: HistoryOptions = NO_OPTIONS): Promise<KeyHistory<Out>> {
-    return await readHistory(this.#calls, this.#view, key, options);
+    return await readHistory(this.#parent.begin(options), this.#view, key, options);
   }
 
   /**
@@ -294,12 +297,8 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    * - `FENCED` if the `fence` token is stale, or a fenced prefix requires a token that is missing.
    */
   async revert(key: Key, revision: number, options: RevertOptions = NO_OPTIONS): Promise<RevertResult> {
-    return await revert(
-      this.withCodec(IDENTITY_CODEC),
-      { key, revision },
-      options,
-      this.#calls.deadline(options),
-    );
+    const keys = new Keyspace(this.#parent.begin(options), this.#view.withCodec(IDENTITY_CODEC));
+    return await revert(keys, { key, revision }, options);
   }
 
   /**
@@ -322,8 +321,9 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
       ...fenced,
     } as const;
     const operation = splitStep(this.#view.partsToDelete(target), (part) => ({ ...fields, target: part }));
-    const response = this.#calls
-      .write(options, operation)
+    const response = this.#parent
+      .with(options)
+      .write(operation)
       .then((written) =>
         operation.type === 'txn'
           ? mergeDeleteResults(unwrapWriteResponse('txn', written))
@@ -360,8 +360,9 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
       ...toTtlField(options),
       ...fenced,
     };
-    const response = this.#calls
-      .write(options, operation)
+    const response = this.#parent
+      .with(options)
+      .write(operation)
       .then((received) => unwrapWriteResponse('increment', received));
     return toIncrementResult(await withFenceErrorContext(fenced.fence, response));
   }
@@ -381,10 +382,10 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    * ```
    */
   scan(range: Range, options: ScanOptions = NO_OPTIONS): AsyncIterable<Entry<Out>> {
-    const limits = this.#calls.limits(options);
-    const plan = this.#planScan(range, options, checkScanOptions(options), () => limits);
+    const call = this.#parent.with(options);
+    const plan = this.#planScan(call, range, options);
     const rest = this.#view.after(plan.range, options.after, plan.terms.reverse);
-    return iterateScanEntries(rest && { ...plan, range: rest }, this.#view, limits.signal);
+    return iterateScanEntries(rest && { ...plan, range: rest }, this.#view, call.signal);
   }
 
   /**
@@ -397,8 +398,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    * - `COMPACTED` or `FUTURE_REVISION` if `atRevision` is not available.
    */
   async count(range: Range, options: CountOptions = NO_OPTIONS): Promise<number> {
-    const limits = this.#calls.deadline(options);
-    return await countKeysInRange(this.#planScan(range, options, checkScanOptions(options), limits));
+    return await countKeysInRange(this.#planScan(this.#parent.begin(options), range, options));
   }
 
   /**
@@ -426,7 +426,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     // As a callback of `Array.map`, this method gets an index and the array, so ignore the index. A number
     // without a third argument was probably meant as the start revision, and is rejected.
     const isCallback = arguments.length > 2 && isIndex(options);
-    return new Watch(this.#calls, this.#view, target, isCallback ? NO_OPTIONS : options);
+    return new Watch(this.#parent, this.#view, target, isCallback ? NO_OPTIONS : options);
   }
 
   /**
@@ -439,7 +439,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    * @throws `ABORTED` or `CLOSED` if `signal` aborts or the client is closed during the initial load.
    */
   async cache(range: Range, options: CacheOptions = NO_OPTIONS): Promise<NearCache<Out>> {
-    const cache = new NearCache(this.#calls, this.#view, range, options);
+    const cache = new NearCache(this.#parent, this.#view, range, options);
     await cache.load(options);
     return cache;
   }
@@ -490,9 +490,10 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
   async txn(txn: AnyTxn<In>, options: CallOptions = NO_OPTIONS): Promise<AnyTxnResult<Out>> {
     const operation = toTxn(txn, this.#view);
     const steps = copySteps(txn);
+    const call = this.#parent.with(options);
     const response = isReadOnly(operation)
-      ? unwrapReadResponse('txn', await this.#calls.read(options, () => operation)).result
-      : unwrapWriteResponse('txn', await this.#calls.write(options, operation), operation);
+      ? unwrapReadResponse('txn', await call.read(operation)).result
+      : unwrapWriteResponse('txn', await call.write(operation), operation);
     return txnResult(steps, response, this.#view);
   }
 
@@ -544,7 +545,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     body: (tx: Transaction<In, Out>) => Result | Promise<Result>,
     options: TransactOptions = NO_OPTIONS,
   ): Promise<TransactResult<Result>> {
-    return await this.#calls.driver.trace('transact', null, () => this.#transact(body, options));
+    return await this.#parent.driver.trace('transact', null, () => this.#transact(body, options));
   }
 
   /**
@@ -567,7 +568,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
   outsideTransaction<Result>(work: () => Result): Result {
     checkArgumentCount(arguments, 1);
     checkFunction('the argument of outsideTransaction', work);
-    return this.#calls.outsideTransact(work);
+    return this.#parent.outsideTransact(work);
   }
 
   async #transact<Result>(
@@ -579,73 +580,54 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     // Validate `fence` before running the function, so that an invalid option fails immediately.
     const checked = toFenceField(options, this.#view);
     if (options.signal?.aborted === true) throw alreadyAbortedError(options.signal);
-    const limits = this.#calls.deadline(options);
-    const turn = new TransactionTurn(this.#calls.base);
-    const delay = turn.delayOfStart(this.#calls.limits(options));
+    const call = this.#parent.begin(options);
+    const { base, driver } = call;
+    const turn = new TransactionTurn(base);
+    const delay = turn.delayOfStart(call);
     if (delay !== null) await delay;
-    const scope = this.#calls.driver.transactScope;
-    const scoped: typeof body =
-      scope === undefined ? body : (tx) => scope.run(this.#calls.base, () => body(tx));
+    const scope = driver.transactScope;
+    const scoped: typeof body = scope === undefined ? body : (tx) => scope.run(base, () => body(tx));
     const releases: Promise<unknown>[] = [];
     const result = await transact<In, Out, Result>(scoped, maxAttempts, {
       view: this.#view,
       turn,
-      limits,
+      call,
       read: async (keys, atRevision) => {
-        const response = asReadResponse(
-          await this.#get(() => checkKeyCount(keys), { atRevision, ...limits() }),
-        );
+        const response = asReadResponse(await readKeys(call, checkKeyCount(keys), { atRevision }));
         return { revision: atRevision ?? response.revision, records: recordsFromResponse(response) };
       },
       readPage: async (query, atRevision) => {
-        const response = await this.#calls.read(limits(), () => queryAtRevision(atRevision ?? null, query));
+        const response = await call.read(queryAtRevision(atRevision ?? null, query));
         return pageFromResponse(response, atRevision ?? null);
       },
-      pause: async (maxMs) => await this.#calls.pause(maxMs * this.#calls.driver.random(), limits()),
+
       commit: async (txn) => {
-        const revision = await commitTransaction(this.#calls, txn, checked, limits());
+        const revision = await commitTransaction(call, txn, checked);
         if (revision !== null) releases.push(...txn.jobs.map(({ released }) => released));
         return revision;
       },
-      findConflict: (when) => findConflict(this.#calls, when, limits),
+      findConflict: (when) => findConflict(call, when),
     });
     if (releases.length > 0) {
       // A job counts as running until its claim is released. The commit has succeeded, so a timeout is not an
       // error.
-      const waitForReleases = async (): Promise<void> =>
-        await this.#calls.waitAtMost(Promise.all(releases), limits());
-      await Promise.allSettled([waitForReleases()]);
+      await Promise.allSettled([Promise.try(() => call.waitFor(Promise.all(releases)))]);
     }
     return result;
   }
 
-  #get(keys: () => readonly Uint8Array[], options: ReadOptions): Promise<ResponseMessage> {
-    return this.#calls.read(options, () =>
-      queryAtRevision(checkReadOptions(options).atRevision, { type: 'get', keys: keys() }),
-    );
-  }
-
-  #encodeKeys(keys: readonly Key[]): readonly Uint8Array[] {
-    return checkKeyCount(keys).map((key) => this.#view.key(key));
-  }
-
-  #entriesOfResponse(response: ResponseMessage): readonly (Entry<Out> | undefined)[] {
-    return recordsFromResponse(response).map((record) => this.#view.entryOrNone(record));
-  }
-
-  #planScan(
-    range: Range,
-    options: ReadOptions,
-    scanned: CheckedScanOptions,
-    limits: () => TimeoutAndSignal,
-  ): ScanPlan {
+  #planScan(call: Call, range: Range, options: ScanOptions): ScanPlan {
     return {
       range: this.#view.range(range),
       hidden: this.#view.hiddenIn(range),
-      terms: { ...checkReadOptions(options), ...scanned },
-      fetch: (query, minRevision) => this.#calls.startRead({ ...options, minRevision }, query, limits()),
+      terms: { ...checkReadOptions(options), ...checkScanOptions(options) },
+      fetch: (query, minRevision) => call.startRead(query, { ...options, minRevision }),
     };
   }
+}
+
+function readKeys(call: Call, keys: readonly Uint8Array[], options: ReadOptions): Promise<ResponseMessage> {
+  return call.read(queryAtRevision(checkAtRevision(options.atRevision), { type: 'get', keys }), options);
 }
 
 function checkKeyCount<K>(keys: readonly K[]): readonly K[] {

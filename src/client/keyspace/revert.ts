@@ -1,7 +1,7 @@
 /** Writes an earlier version of a key again. */
 import { QuorateError } from '../../wire/errors.ts';
 import { conditionError } from '../../wire/messages/failure-to-error.ts';
-import { checkInteger, type TimeoutAndSignal } from '../arguments/checked-options.ts';
+import { checkInteger } from '../arguments/checked-options.ts';
 import type { Entry } from '../arguments/entry.ts';
 import { type Key, keyText } from '../arguments/keys.ts';
 import type { CallOptions, FenceOptions, PutOptions, ReadOptions } from '../arguments/options.ts';
@@ -32,24 +32,20 @@ interface RawKeys {
   history(key: Key, options: HistoryOptions): Promise<KeyHistory>;
   put(key: Key, value: Uint8Array, options: PutOptions): Promise<{ readonly revision: number }>;
   delete(key: Key, options: PutOptions): Promise<{ readonly revision: number }>;
-  getWithMetadata(
-    key: Key,
-    options: ReadOptions,
-  ): Promise<{ readonly entry: Entry | undefined; readonly revision: number }>;
+  getWithMetadata(key: Key): Promise<{ readonly entry: Entry | undefined; readonly revision: number }>;
 }
 
 export async function revert(
   keys: RawKeys,
   { key, revision }: { readonly key: Key; readonly revision: number },
   options: RevertOptions,
-  limits: () => TimeoutAndSignal,
 ): Promise<RevertResult> {
   const expected = 'ifRevision' in options ? checkInteger('ifRevision', options.ifRevision, 0) : undefined;
-  const earlier = await readAt(keys, key, checkInteger('revision', revision, 1), limits);
-  const now = await keys.getWithMetadata(key, limits());
+  const earlier = await readAt(keys, key, checkInteger('revision', revision, 1));
+  const now = await keys.getWithMetadata(key);
   const ifRevision = now.entry?.modRevision ?? 0;
   if (expected !== undefined) checkRevision(key, now.entry, expected);
-  const terms = { ...limits(), ...('fence' in options && { fence: options.fence }), ifRevision };
+  const terms = { ...('fence' in options && { fence: options.fence }), ifRevision };
   if (earlier === undefined) {
     return { type: 'delete', revision: (ifRevision === 0 ? now : await keys.delete(key, terms)).revision };
   }
@@ -64,19 +60,14 @@ export function checkRevision(key: Key, entry: Entry | undefined, expected: numb
   throw conditionError(entry, name, [{ type: 'revision', modRevision: expected }]);
 }
 
-async function readAt(
-  keys: RawKeys,
-  key: Key,
-  atRevision: number,
-  limits: () => TimeoutAndSignal,
-): Promise<Entry | undefined> {
+async function readAt(keys: RawKeys, key: Key, atRevision: number): Promise<Entry | undefined> {
   try {
-    return await keys.get(key, { ...limits(), atRevision });
+    return await keys.get(key, { atRevision });
   } catch (error) {
     if (!QuorateError.is(error) || error.code !== 'COMPACTED') throw error;
     // The version that the key had at the compaction is still known, and `history` lists it with its old
     // revision.
-    const { versions } = await keys.history(key, { ...limits(), maxRevision: atRevision, limit: 1 });
+    const { versions } = await keys.history(key, { maxRevision: atRevision, limit: 1 });
     if (versions[0] === undefined) throw error;
     return versions[0].entry;
   }

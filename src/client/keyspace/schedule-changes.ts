@@ -2,7 +2,7 @@
 import { invalidArgumentError } from '../../wire/errors.ts';
 import type { Compare } from '../../wire/messages/client-protocol.ts';
 import type { ScheduleChange } from '../arguments/job-options.ts';
-import type { CallOptions } from '../arguments/options.ts';
+import type { Call } from '../requests/call.ts';
 import { type CommitStep, isCommitWrite } from './write-buffer.ts';
 
 export interface PreparedChanges {
@@ -27,7 +27,7 @@ export class ScheduleChanges {
    * transaction's own pushes: workers, also those of 0.3, take the first job that the revision of a schedule's
    * record has pushed for its next job. So each queue can get only one schedule.
    */
-  async prepare(limits: () => CallOptions): Promise<PreparedChanges> {
+  async prepare(call: Call): Promise<PreparedChanges> {
     const changes = [...this.#changes.values()];
     const nameByQueue = new Map<string, string>();
     for (const { queue, name } of changes.filter(({ pushes }) => pushes)) {
@@ -38,7 +38,7 @@ export class ScheduleChanges {
       }
       nameByQueue.set(queue, name);
     }
-    const txns = await Promise.all(changes.map(({ prepare }) => prepare(limits)));
+    const txns = await Promise.all(changes.map(({ prepare }) => prepare(call)));
     return {
       when: txns.flatMap(({ when }) => when),
       do: txns.map((txn) => txn.do.filter(isCommitWrite)).filter((steps) => steps.length > 0),

@@ -12,7 +12,6 @@ import { isBytes } from '../../wire/bytes/is-bytes.ts';
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import type { Compare, KeyRange, KvRecord, ScanQuery } from '../../wire/messages/client-protocol.ts';
 import { fromApplication } from '../arguments/caller-stack.ts';
-import type { TimeoutAndSignal } from '../arguments/checked-options.ts';
 import {
   checkAmount,
   checkArray,
@@ -46,7 +45,9 @@ import { defineMethods } from '../arguments/methods.ts';
 import type { CounterTtlOption, LeaseOptions, PageOptions, TtlOptions } from '../arguments/options.ts';
 import type { Range } from '../arguments/ranges.ts';
 import type { DecodedValue, Value } from '../arguments/values.ts';
+import type { Call } from '../requests/call.ts';
 import type { RecordPage } from '../requests/read-queries-and-pages.ts';
+import { pause } from '../requests/waits.ts';
 import { RangeReads } from './range-reads.ts';
 import { type PreparedChanges, ScheduleChanges } from './schedule-changes.ts';
 import type { ReadWriteSet, TransactionTurn } from './transaction-turns.ts';
@@ -65,8 +66,7 @@ type ReadAtRevision = (
 export interface TransactContext<In, Out> {
   readonly view: KeyspaceView<In, Out>;
   readonly turn: TransactionTurn;
-  /** Returns the remaining time and the signal of the call. Throws TIMEOUT after its deadline. */
-  readonly limits: () => TimeoutAndSignal;
+  readonly call: Call;
   readonly read: ReadAtRevision;
   /** Like `read`, for one page of a range. */
   readonly readPage: (query: ScanQuery, atRevision: number | undefined) => Promise<RecordPage>;
@@ -74,7 +74,6 @@ export interface TransactContext<In, Out> {
   readonly commit: (txn: BufferedTxn) => Promise<number | null>;
   /** Returns the target of a comparison that made a commit fail, if it can be determined. */
   readonly findConflict: (when: readonly Compare[]) => Promise<KeyRange | undefined>;
-  readonly pause: (maxMs: number) => Promise<void>;
 }
 
 export interface BufferedTxn {
@@ -113,7 +112,7 @@ export async function transact<In, Out, Result>(
   maxAttempts: number,
   requests: TransactContext<In, Out>,
 ): Promise<TransactResult<Result>> {
-  const { turn, limits, commit, pause } = requests;
+  const { turn, call, commit } = requests;
   let rejected: readonly Compare[] = [];
   try {
     for (let attempt = 1; attempt <= maxAttempts; attempt += 1) {
@@ -137,10 +136,12 @@ export async function transact<In, Out, Result>(
         }
         if (isLast) break;
         const waits = turn.mustWait(keys);
-        await turn.take(keys, limits);
+        await turn.take(keys, call);
         if (waits) continue;
       }
-      if (!isLast) await pause(attempt * BACKOFF_BASE_MS);
+      if (isLast) break;
+      const backoffMs = attempt * BACKOFF_BASE_MS * call.driver.random();
+      await pause(call.driver, Math.min(backoffMs, call.nextTimeoutMs()), call.signal);
     }
   } finally {
     turn.end();
@@ -170,16 +171,14 @@ interface FinishedRun<Result> {
 /** Runs `body` once. Returns null if a compaction requires another run. */
 async function runBody<In, Out, Result>(
   body: TransactionBody<In, Out, Result>,
-  { view, read, readPage, limits }: TransactContext<In, Out>,
+  { view, read, readPage, call }: TransactContext<In, Out>,
 ): Promise<FinishedRun<Result> | null> {
   const attempt = new Attempt(read, readPage);
   try {
     const result = await body(new Transaction(view, attempt));
     attempt.end();
     const hasPendingReads = attempt.pendingReadCount > 0;
-    const txn = attempt.toTxn(
-      attempt.schedules.isEmpty ? undefined : await attempt.schedules.prepare(limits),
-    );
+    const txn = attempt.toTxn(attempt.schedules.isEmpty ? undefined : await attempt.schedules.prepare(call));
     if (txn !== null && hasPendingReads) {
       // The code that waits for the read may write too, so a commit now could apply half of the transaction.
       throw invalidArgumentError(

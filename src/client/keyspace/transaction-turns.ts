@@ -13,11 +13,11 @@
  *   MAX_RUN_MS                   no call                            it may hang, or await an earlier call
  */
 import type { KeyRange } from '../../wire/messages/client-protocol.ts';
-import { RESTARTS_ON_PROGRESS, type TimeoutAndSignal } from '../arguments/checked-options.ts';
 import { isInAnyRange } from '../arguments/internal-keys.ts';
 import { keyBytes } from '../arguments/keys.ts';
-import { alreadyAbortedError } from '../engine/state/request-errors.ts';
-import type { RequestSender } from '../requests/request-sender.ts';
+import type { Call } from '../requests/call.ts';
+import type { EngineDriver } from '../requests/driver.ts';
+import { checkNotAborted } from '../requests/responses.ts';
 
 /** The keys that an attempt has read and written, with the prefix of their namespace. */
 export interface ReadWriteSet {
@@ -63,11 +63,11 @@ type TurnState =
     }
   | { readonly is: 'held'; readonly keys: ReadWriteSet; readonly since: number };
 
-const TABLES = new WeakMap<RequestSender, TurnTable>();
+const TABLES = new WeakMap<Call, TurnTable>();
 
 /** The turn of one `transact` call. */
 export class TransactionTurn {
-  readonly #calls: RequestSender;
+  readonly #driver: EngineDriver;
   readonly #table: TurnTable;
   readonly #startedAt: number;
   #state: TurnState = { is: 'none' };
@@ -75,9 +75,10 @@ export class TransactionTurn {
   #blocksBefore = Infinity;
   #blocked: TransactionTurn[] = [];
 
-  constructor(calls: RequestSender) {
-    this.#calls = calls;
-    this.#table = TABLES.get(calls) ?? {
+  /** `client` is the root of the client. */
+  constructor(client: Call) {
+    this.#driver = client.driver;
+    this.#table = TABLES.get(client) ?? {
       readers: new Map(),
       writers: new Map(),
       rangeReaders: new Map(),
@@ -85,7 +86,7 @@ export class TransactionTurn {
       openCalls: 0,
       group: null,
     };
-    TABLES.set(calls, this.#table);
+    TABLES.set(client, this.#table);
     this.#startedAt = this.#table.clock++;
     this.#table.openCalls += 1;
   }
@@ -96,13 +97,13 @@ export class TransactionTurn {
    * leases run out. A call with a deadline or a signal starts immediately, because this wait would
    * notice neither.
    */
-  delayOfStart(limits: TimeoutAndSignal): Promise<void> | null {
-    if (!(RESTARTS_ON_PROGRESS in limits) || limits.signal !== undefined) return null;
+  delayOfStart(call: Call): Promise<void> | null {
+    if (!call.restartsOnProgress || call.signal !== undefined) return null;
     const table = this.#table;
     if (table.openCalls <= GROUP_CALLS) return null;
     if (table.group === null || table.group.calls === GROUP_CALLS) {
       const start: Promise<void> = Promise.resolve(table.group?.start)
-        .then(() => new Promise<void>((resolve) => void this.#calls.driver.schedule(0, resolve)))
+        .then(() => new Promise<void>((resolve) => void this.#driver.schedule(0, resolve)))
         .finally(() => {
           if (table.group?.start === start) table.group = null;
         });
@@ -113,7 +114,7 @@ export class TransactionTurn {
   }
 
   get isStoreFull(): boolean {
-    return this.#calls.driver.waitsForSpace;
+    return this.#driver.waitsForSpace;
   }
 
   /** Whether another call has the turn for these keys. */
@@ -121,13 +122,12 @@ export class TransactionTurn {
     return this.#state.is === 'none' && this.#blockerOf(keys) !== null;
   }
 
-  /** Waits for the turn, or keeps it for other keys. `limits` throws at the deadline. */
-  async take(keys: ReadWriteSet, limits: () => TimeoutAndSignal): Promise<void> {
+  /** Waits for the turn, or keeps it for other keys. Throws at the deadline of `call`. */
+  async take(keys: ReadWriteSet, call: Call): Promise<void> {
     if (this.#state.is === 'held') return this.#hold(keys, this.#state.since);
-    const initial = limits();
-    let remaining = limits;
+    let wait = call;
     const restart = (): void => {
-      if (RESTARTS_ON_PROGRESS in initial) remaining = this.#calls.startTimeout(initial);
+      if (call.restartsOnProgress) wait = call.start();
     };
     restart();
     const granted = new Promise<void>((grant) => {
@@ -135,16 +135,15 @@ export class TransactionTurn {
     });
     this.#advance();
     while (this.#state.is === 'waiting') {
-      const left = remaining();
-      if (left.signal?.aborted === true) throw alreadyAbortedError(left.signal);
-      await this.#calls.waitAtMost(granted, left);
+      checkNotAborted(call.signal);
+      await wait.waitFor(granted);
     }
   }
 
   /** Runs the function of the transaction. `attempt` counts from 1. */
   async run<T>(attempt: number, body: () => T | Promise<T>): Promise<T> {
     if (this.#state.is !== 'held') return await body();
-    const { driver } = this.#calls;
+    const driver = this.#driver;
     const beganAt = this.#table.clock++;
     const timers = [
       driver.schedule(Math.min(attempt * EXCLUSIVE_MS, MAX_RUN_MS / 2), () => this.#blockOnlyBefore(beganAt)),
@@ -167,7 +166,7 @@ export class TransactionTurn {
     const checkSpace = (): void => {
       if (this.#state.is !== 'held') return;
       if (this.isStoreFull) this.#giveUp();
-      else cancel = this.#calls.driver.schedule(SPACE_CHECK_MS, checkSpace);
+      else cancel = this.#driver.schedule(SPACE_CHECK_MS, checkSpace);
     };
     checkSpace();
     try {

@@ -2,14 +2,16 @@
 
 import { QuorateError } from '../../wire/errors.ts';
 import { checkDuration } from '../arguments/checked-options.ts';
-import type { CallOptions, GrantOptions } from '../arguments/options.ts';
+import type { GrantOptions } from '../arguments/options.ts';
 import { random62Bits } from '../engine/rules/random-bits.ts';
 import { writePayload } from '../engine/rules/request-payload.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
-import { CLEANUP_LIMITS, type RequestSender } from '../requests/request-sender.ts';
+import { CLEANUP_TIMEOUT_MS } from '../engine/rules/timeouts-and-limits.ts';
+import type { Call } from '../requests/call.ts';
+import type { EngineDriver } from '../requests/driver.ts';
 import { parseWriteId, resolveWrite } from '../requests/resolve-write.ts';
 import { checkNotAborted, unwrapWriteResponse } from '../requests/responses.ts';
-import { untraced } from '../requests/untraced.ts';
+import { pause, waitAtMost } from '../requests/waits.ts';
 import { isLeaseGone, Lease, type LeaseGrantInfo } from './lease.ts';
 import { Leases } from './leases.ts';
 
@@ -40,12 +42,12 @@ interface GrantTerms extends Omit<LeaseGrantInfo, 'id'> {
 }
 
 /** Returns the lease of a grant whose outcome was unknown; `undefined` if it has none, or nobody can tell. */
-type FindLease = (options: CallOptions) => Promise<Lease | undefined>;
+type FindLease = (call: Call) => Promise<Lease | undefined>;
 
 /** The first write that uses a new lease, and what its caller does if the outcome of the grant is unknown. */
 export interface FirstWrite<Result> {
   /** Submits one request that names the lease, before it returns. */
-  readonly send: (lease: bigint, options: CallOptions) => Promise<Result>;
+  readonly send: (lease: bigint, call: Call) => Promise<Result>;
   /**
    * Called if the grant has failed with `error`, but it and the write may have been applied. Returns the
    * result of `find` to continue with the lease, or `undefined` to let it expire. If it throws, the lease is
@@ -58,13 +60,14 @@ export interface LeaseWithWrite<Result> {
   /** It is already lost if its grant took longer than its TTL. */
   readonly lease: Lease;
   /** Returns the result of the write. Each further call sends the write again. */
-  readonly write: (options: CallOptions) => Promise<Result>;
+  readonly write: (call: Call) => Promise<Result>;
 }
 
 /** A client has one renewer, which all its views share. */
 export class LeaseRenewer {
-  readonly #calls: RequestSender;
-  readonly #leases: Leases;
+  readonly #base: Call;
+  readonly #background: Call;
+  readonly #driver: EngineDriver;
   readonly #renewing = new Set<Lease>();
   #cancelCheck: (() => void) | undefined;
   #checkIntervalMs = CHECK_INTERVAL_MS;
@@ -80,10 +83,11 @@ export class LeaseRenewer {
    */
   readonly #pending = new Set<Promise<unknown>>();
 
-  constructor(calls: RequestSender) {
-    this.#calls = calls;
-    this.#leases = new Leases(calls);
-    calls.driver.onLeasesLost = (failure) => {
+  constructor(base: Call) {
+    this.#base = base;
+    this.#background = base.untraced();
+    this.#driver = base.driver;
+    base.driver.onLeasesLost = (failure) => {
       for (const lease of this.#renewing) lease.abandon(failure);
     };
   }
@@ -99,9 +103,9 @@ export class LeaseRenewer {
   }
 
   /** Grants a lease and renews it until it is revoked. */
-  async grant(options: GrantOptions): Promise<Lease> {
+  async grant(call: Call, options: GrantOptions): Promise<Lease> {
     if (this.#ended !== null) throw closedError();
-    return await this.#trackPending(this.#grantRetryingIfExpired(options));
+    return await this.#trackPending(this.#grantRetryingIfExpired(call, options));
   }
 
   /**
@@ -111,13 +115,14 @@ export class LeaseRenewer {
    * taken (kv/sessions/session-operations.ts).
    */
   async grantWith<Result>(
-    options: Omit<GrantOptions, 'id'>,
+    call: Call,
+    ttlMs: number,
     first: FirstWrite<Result>,
   ): Promise<LeaseWithWrite<Result>> {
     for (;;) {
       if (this.#ended !== null) throw closedError();
       try {
-        return await this.#trackPending(this.#grantOnceWith(options, first));
+        return await this.#trackPending(this.#grantOnceWith(call, checkDuration('ttlMs', ttlMs, 1), first));
       } catch (error) {
         if (!QuorateError.is(error) || error.code !== 'LEASE_EXISTS') throw error;
       }
@@ -125,18 +130,17 @@ export class LeaseRenewer {
   }
 
   async #grantOnceWith<Result>(
-    options: Omit<GrantOptions, 'id'>,
+    call: Call,
+    ttlMs: number,
     { send, recover }: FirstWrite<Result>,
   ): Promise<LeaseWithWrite<Result>> {
-    const { driver } = this.#calls;
-    const ttlMs = checkDuration('ttlMs', options.ttlMs, 1);
-    const limits = this.#calls.limits(options);
-    checkNotAborted(limits.signal);
+    const { driver } = call;
+    checkNotAborted(call.signal);
     const id = RANDOM_ID_BIT | random62Bits(() => driver.random());
     const terms = { ttlMs, sentAt: driver.instant(), isIdReusable: false };
     const payload = { ...writePayload({ type: 'leaseGrant', id, ttlMs }), grantsLease: id };
-    const granted = driver.call(payload, limits);
-    let early: Promise<Result> | undefined = Promise.try(send, id, limits);
+    const granted = call.send(payload);
+    let early: Promise<Result> | undefined = Promise.try(send, id, call);
     // Nobody asks for this result if the grant fails.
     early.catch(() => {});
     let lease: Lease;
@@ -146,7 +150,7 @@ export class LeaseRenewer {
       lease = await this.#recover(error, terms, recover);
     }
     await this.#throwIfClosing(lease);
-    const write = async (again: CallOptions): Promise<Result> => {
+    const write = async (again: Call): Promise<Result> => {
       const sent = early;
       early = undefined;
       try {
@@ -166,10 +170,10 @@ export class LeaseRenewer {
     this.#lastGrantMs = Infinity;
     let lease: Lease | undefined;
     try {
-      lease = await recover((options) => this.#find(error, terms, options), error);
+      lease = await recover((call) => this.#find(call, error, terms), error);
     } catch {
       // The write may have taken a lock, which must be free when the caller learns of the failure.
-      await this.#calls.waitAtMost(this.#revokeIfGranted(error, terms), CLEANUP_LIMITS);
+      await waitAtMost(this.#driver, this.#revokeIfGranted(error, terms));
     }
     if (lease === undefined) throw error;
     return lease;
@@ -195,25 +199,24 @@ export class LeaseRenewer {
    * Grants a lease that the SDK renews. If the request takes longer than the lease's TTL, for example during
    * an election, the new lease may already have expired. This method then revokes it and requests another.
    */
-  async #grantRetryingIfExpired(options: GrantOptions): Promise<Lease> {
-    const limits = this.#calls.deadline(options);
-    let retryLimits: typeof limits | undefined;
+  async #grantRetryingIfExpired(call: Call, options: GrantOptions): Promise<Lease> {
+    let retries: Call | undefined;
     for (;;) {
-      const lease = await this.#grantOnce({ ...options, ...limits() });
+      const lease = await this.#grantOnce(call, options);
       await this.#throwIfClosing(lease);
       if (!lease.lost.aborted) return lease;
       // Retries have a deadline, because they would never end if the TTL is shorter than every response time.
-      retryLimits ??= this.#calls.deadline({ timeoutMs: limits().timeoutMs });
-      await lease.end(retryLimits().timeoutMs);
+      retries ??= call.begin({ timeoutMs: call.nextTimeoutMs() });
+      await lease.end(retries.nextTimeoutMs());
     }
   }
 
-  async #grantOnce(options: GrantOptions): Promise<Lease> {
-    const sentAt = this.#calls.driver.instant();
-    const isIdReusable = options.id !== undefined;
-    const granted = await this.#leases.grant(options).catch((error: unknown) => {
+  async #grantOnce(call: Call, { ttlMs, id }: GrantOptions): Promise<Lease> {
+    const sentAt = this.#driver.instant();
+    const isIdReusable = id !== undefined;
+    const granted = await new Leases(call).grant({ ttlMs, id }).catch((error: unknown) => {
       if (mayBeResolved(error)) {
-        void this.#revokeIfGranted(error, { ttlMs: options.ttlMs, sentAt, isIdReusable });
+        void this.#revokeIfGranted(error, { ttlMs, sentAt, isIdReusable });
       }
       throw error;
     });
@@ -222,15 +225,16 @@ export class LeaseRenewer {
 
   /** The cluster must have confirmed the grant. */
   #startRenewing({ isIdReusable, ...granted }: GrantTerms & LeaseGrantInfo): Lease {
-    this.#lastGrantMs = this.#calls.driver.instant()[0] - granted.sentAt[0];
+    this.#lastGrantMs = this.#driver.instant()[0] - granted.sentAt[0];
     const lease: Lease = new Lease(granted, {
-      now: () => this.#calls.driver.instant(),
-      schedule: (delayMs, run) => this.#calls.driver.schedule(delayMs, run),
-      notify: (run) => this.#calls.outsideTransact(run),
-      renew: (...call) => this.#leases.renew(...call),
-      revoke: (_, limits) => this.#trackPending(this.#revoke(lease, limits)),
+      now: () => this.#driver.instant(),
+      schedule: (delayMs, run) => this.#driver.schedule(delayMs, run),
+      notify: (run) => this.#base.outsideTransact(run),
+      base: this.#base,
+      renew: (id, options) => new Leases(this.#background).renew(id, options),
+      revoke: (call) => this.#trackPending(revokeLease(call, lease)),
       revokeLater: () => {
-        if (!isIdReusable) void this.#retryInBackground(() => this.#revoke(lease, untraced({})));
+        if (!isIdReusable) void this.#retryInBackground(() => revokeLease(this.#background, lease));
       },
       ended: (ended) => {
         this.#renewing.delete(ended);
@@ -244,23 +248,17 @@ export class LeaseRenewer {
     return lease;
   }
 
-  async #revoke(lease: Lease, options: CallOptions): Promise<number> {
-    const deletedCount = await this.#leases.revoke(lease.id, options);
-    await lease.afterRevoke?.(deletedCount);
-    return deletedCount;
-  }
-
   /**
    * Retries a step of a revocation that has failed during an outage. Cluster time pauses during the outage,
    * so the lease survives it. Without the retry, a released lock would block other clients for up to a TTL
    * afterwards.
    */
   async #retryInBackground(step: () => Promise<unknown>): Promise<void> {
-    const { driver } = this.#calls;
+    const driver = this.#driver;
     const { clusterId } = driver.status();
     let shouldRetry = true;
     while (shouldRetry) {
-      await this.#calls.pause(REVOKE_RETRY_DELAY_MS, { timeoutMs: REVOKE_RETRY_DELAY_MS, signal: undefined });
+      await pause(driver, REVOKE_RETRY_DELAY_MS);
       if (this.isClosing || driver.status().clusterId !== clusterId) return;
       shouldRetry = await step().then(() => false, isTransient);
     }
@@ -270,7 +268,7 @@ export class LeaseRenewer {
   #scheduleClockCheck(intervalMs: number): void {
     this.#cancelCheck?.();
     this.#checkIntervalMs = intervalMs;
-    this.#cancelCheck = this.#calls.driver.schedule(intervalMs, () => {
+    this.#cancelCheck = this.#driver.schedule(intervalMs, () => {
       const leases = [...this.#renewing];
       const areRegistrations = leases.every(({ onOverdue }) => onOverdue !== undefined);
       this.#scheduleClockCheck(areRegistrations ? REGISTRATION_CHECK_INTERVAL_MS : CHECK_INTERVAL_MS);
@@ -279,9 +277,9 @@ export class LeaseRenewer {
   }
 
   /** Looks up whether a grant that has failed with `error` was applied after all. */
-  async #find(error: QuorateError, terms: GrantTerms, options: CallOptions): Promise<Lease | undefined> {
+  async #find(call: Call, error: QuorateError, terms: GrantTerms): Promise<Lease | undefined> {
     try {
-      const write = await resolveWrite(this.#calls.driver, parseWriteId(error), this.#calls.limits(options));
+      const write = await resolveWrite(call, parseWriteId(error));
       const result = write.outcome === 'applied' ? write.result : undefined;
       return result !== undefined && 'lease' in result
         ? this.#startRenewing({ ...terms, id: result.lease })
@@ -297,7 +295,7 @@ export class LeaseRenewer {
    * It asks for the outcome first, because the ID may be that of another client's lease. Never rejects.
    */
   async #revokeIfGranted(error: QuorateError, terms: GrantTerms): Promise<void> {
-    const revoke = async (): Promise<void> => await (await this.#find(error, terms, untraced({})))?.end();
+    const revoke = async (): Promise<void> => await (await this.#find(this.#background, error, terms))?.end();
     try {
       await this.#trackPending(revoke());
     } catch (failure) {
@@ -318,10 +316,7 @@ export class LeaseRenewer {
 
   async #revokeAll(): Promise<void> {
     const revocations = [...this.#renewing].map(revokeOnClose);
-    await this.#calls.waitAtMost(
-      Promise.allSettled([...revocations, this.#waitForPending()]),
-      CLEANUP_LIMITS,
-    );
+    await waitAtMost(this.#driver, Promise.allSettled([...revocations, this.#waitForPending()]));
   }
 
   /**
@@ -333,13 +328,19 @@ export class LeaseRenewer {
   }
 }
 
+async function revokeLease(call: Call, lease: Lease): Promise<number> {
+  const deletedCount = await new Leases(call).revoke(lease.id);
+  await lease.afterRevoke?.(deletedCount);
+  return deletedCount;
+}
+
 /** Whether a write has an unknown outcome that its session can look up. */
 function mayBeResolved(error: unknown): error is QuorateError {
   return QuorateError.is(error) && error.details.operation !== undefined;
 }
 
 async function revokeOnClose(lease: Lease): Promise<void> {
-  await lease.end(CLEANUP_LIMITS.timeoutMs, closedError());
+  await lease.end(CLEANUP_TIMEOUT_MS, closedError());
 }
 
 function closedError(): QuorateError {

@@ -1,21 +1,23 @@
 import { MAX_TIMER_MS } from '../../base/clock.ts';
 import { DEFAULT_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { CALL_OPTIONS, toTimeoutAndSignal } from '../arguments/checked-options.ts';
+import { CALL_OPTIONS } from '../arguments/checked-options.ts';
 import { defineMethods } from '../arguments/methods.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import { defineCustomInspect } from '../arguments/print.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
 import { RENEWALS_PER_TTL } from '../engine/rules/timeouts-and-limits.ts';
+import type { Call } from '../requests/call.ts';
 import type { ClockReading } from '../requests/platform.ts';
-import { untraced } from '../requests/untraced.ts';
 
 /** The client functions that a `Lease` needs. */
 export interface LeaseContext {
   now(): ClockReading;
   schedule(delayMs: number, run: () => void): () => void;
+  /** The root of the client. */
+  readonly base: Call;
   renew(lease: bigint, options: { readonly timeoutMs: number }): Promise<unknown>;
-  revoke(lease: bigint, options: CallOptions): Promise<number>;
+  revoke(call: Call): Promise<number>;
   /** Keeps trying to revoke the lease in the background. */
   revokeLater(lease: bigint): void;
   /** Called when the client has stopped renewing the lease. */
@@ -80,6 +82,7 @@ export class Lease implements AsyncDisposable {
   static {
     defineMethods(this, {
       revoke: ['async', 1, CALL_OPTIONS],
+      revokeIn: null,
       toJSON: null,
       explainLoss: null,
       checkLost: null,
@@ -164,10 +167,13 @@ export class Lease implements AsyncDisposable {
    * @throws `LEASE_NOT_FOUND` if the lease has expired or was revoked.
    */
   async revoke(options: CallOptions = {}): Promise<number> {
-    // A call with invalid options must leave the lease renewing.
-    toTimeoutAndSignal(options);
+    return await this.revokeIn(this.#context.base.with(options));
+  }
+
+  /** Revokes the lease as a step of another call. @internal */
+  async revokeIn(call: Call): Promise<number> {
     this.#stopRenewing();
-    return await this.#context.revoke(this.id, options);
+    return await this.#context.revoke(call);
   }
 
   /**
@@ -186,7 +192,7 @@ export class Lease implements AsyncDisposable {
    */
   async end(timeoutMs?: number, reason?: QuorateError): Promise<void> {
     if (reason !== undefined) this.abandon(reason);
-    await this.revoke(untraced({ timeoutMs })).catch((error: unknown) => {
+    await this.revokeIn(this.#context.base.untraced().with({ timeoutMs })).catch((error: unknown) => {
       if (!QuorateError.is(error)) throw error;
       if (isTransient(error)) this.#context.revokeLater(this.id);
     });
@@ -234,7 +240,7 @@ export class Lease implements AsyncDisposable {
     if (this.checkLost()) return;
     const timeoutMs = this.#overdue === null ? remainingMs : DEFAULT_TIMEOUT_MS;
     try {
-      await this.#context.renew(this.id, untraced({ timeoutMs }));
+      await this.#context.renew(this.id, { timeoutMs });
       this.#sentAt = sentAt;
       this.#failure = null;
       if (this.remainingMs > 0) this.#overdue = null;

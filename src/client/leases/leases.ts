@@ -15,7 +15,7 @@ import {
 import { keyText } from '../arguments/keys.ts';
 import { defineMethods } from '../arguments/methods.ts';
 import type { CallOptions, GrantOptions } from '../arguments/options.ts';
-import type { RequestSender } from '../requests/request-sender.ts';
+import type { Call } from '../requests/call.ts';
 import { checkNotAborted, unwrapReadResponse, unwrapWriteResponse } from '../requests/responses.ts';
 
 /** A lease that the SDK does not renew. It can be passed as the `lease` option of a put. */
@@ -61,7 +61,7 @@ const NO_OPTIONS = {};
 
 /** Manages leases by ID, as `db.leases`. Use it to inspect leases, or to renew them yourself. */
 export class Leases {
-  readonly #calls: RequestSender;
+  readonly #parent: Call;
 
   static {
     defineMethods(this, {
@@ -76,8 +76,8 @@ export class Leases {
   }
 
   /** Applications use `db.leases` instead. @internal */
-  constructor(calls: RequestSender) {
-    this.#calls = calls;
+  constructor(parent: Call) {
+    this.#parent = parent;
   }
 
   /**
@@ -92,7 +92,7 @@ export class Leases {
     // In the operation, 0 means that the cluster chooses the id.
     const id = options.id === undefined ? 0n : checkLeaseId('id', options.id);
     const ttlMs = checkDuration('ttlMs', options.ttlMs, 1);
-    const response = await this.#calls.write(options, { type: 'leaseGrant', id, ttlMs });
+    const response = await this.#parent.with(options).write({ type: 'leaseGrant', id, ttlMs });
     return withBigintJson({ id: unwrapWriteResponse('leaseGrant', response).lease, ttlMs });
   }
 
@@ -107,7 +107,7 @@ export class Leases {
   async renew(lease: bigint, options: CallOptions = NO_OPTIONS): Promise<number> {
     const operation: Operation = { type: 'leaseRenew', ids: [checkInt64('a lease', lease)] };
     const work = { kind: 'repeat', operation: encodeOperation(operation) } as const;
-    const response = await this.#calls.driver.call(work, this.#calls.limits(options));
+    const response = await this.#parent.with(options).send(work);
     const ttlMs = unwrapWriteResponse('leaseRenew', response).ttlsMs[0] ?? 0;
     if (ttlMs === 0) throw errorFromFailure({ code: 'LEASE_NOT_FOUND', lease });
     return ttlMs;
@@ -122,7 +122,7 @@ export class Leases {
    * @throws `LEASE_NOT_FOUND` if the lease has expired or was revoked.
    */
   async revoke(lease: bigint, options: CallOptions = NO_OPTIONS): Promise<number> {
-    const response = await this.#calls.write(options, {
+    const response = await this.#parent.with(options).write({
       type: 'leaseRevoke',
       id: checkInt64('a lease', lease),
     });
@@ -139,7 +139,7 @@ export class Leases {
    */
   async get(lease: bigint, options: CallOptions = NO_OPTIONS): Promise<LeaseDetails | undefined> {
     const query = { type: 'leaseInspect', id: checkInt64('a lease', lease), after: null } as const;
-    const { result } = unwrapReadResponse('leaseInspect', await this.#calls.read(options, () => query));
+    const { result } = unwrapReadResponse('leaseInspect', await this.#parent.with(options).read(query));
     return result.lease === null
       ? undefined
       : withBigintJson({ ...result.lease, keys: (result.keys ?? []).map(keyText) });
@@ -151,7 +151,7 @@ export class Leases {
    * @param options - The timeout and abort signal.
    */
   async limit(options: CallOptions = NO_OPTIONS): Promise<LeaseLimit> {
-    const response = await this.#calls.read(options, () => ({ type: 'leaseLimit' }));
+    const response = await this.#parent.with(options).read({ type: 'leaseLimit' });
     const { maxLeases, leaseCount } = unwrapReadResponse('leaseLimit', response).result;
     return { maxLeases, leaseCount };
   }
@@ -168,7 +168,7 @@ export class Leases {
       type: 'leaseLimitSet',
       maxLeases: checkInteger('the limit', maxLeases, 1),
     };
-    unwrapWriteResponse('leaseLimitSet', await this.#calls.write(options, operation));
+    unwrapWriteResponse('leaseLimitSet', await this.#parent.with(options).write(operation));
   }
 
   /**
@@ -179,7 +179,7 @@ export class Leases {
   async *list(options: CallOptions = NO_OPTIONS): AsyncGenerator<LeaseState, void, undefined> {
     let after: bigint | null = null;
     for (;;) {
-      const response = await this.#calls.read(options, () => ({ type: 'leaseList', after, limit: 0 }));
+      const response = await this.#parent.with(options).read({ type: 'leaseList', after, limit: 0 });
       const { leases, more }: { leases: readonly LeaseInfo[]; more: boolean } = unwrapReadResponse(
         'leaseList',
         response,

@@ -7,7 +7,7 @@ import { withBigintJson } from '../arguments/bigint-json.ts';
 import { CALL_OPTIONS, checkInt64 } from '../arguments/checked-options.ts';
 import { defineMethods } from '../arguments/methods.ts';
 import type { CallOptions } from '../arguments/options.ts';
-import type { RequestSender } from '../requests/request-sender.ts';
+import type { Call } from '../requests/call.ts';
 import { checkNotAborted, unwrapReadResponse, unwrapWriteResponse } from '../requests/responses.ts';
 
 /** The state of a session when the cluster responded. */
@@ -36,7 +36,7 @@ const NO_OPTIONS = {};
  * writes. These methods are meant for operators, because each client manages its own session automatically.
  */
 export class Sessions {
-  readonly #calls: RequestSender;
+  readonly #root: Call;
 
   static {
     defineMethods(this, {
@@ -46,8 +46,8 @@ export class Sessions {
   }
 
   /** Applications use `db.sessions` instead. @internal */
-  constructor(calls: RequestSender) {
-    this.#calls = calls;
+  constructor(root: Call) {
+    this.#root = root;
   }
 
   /**
@@ -58,7 +58,7 @@ export class Sessions {
   async *list(options: CallOptions = NO_OPTIONS): AsyncGenerator<SessionState, void, undefined> {
     let after: bigint | null = null;
     for (;;) {
-      const response = await this.#calls.read(options, () => ({ type: 'sessionList', after, limit: 0 }));
+      const response = await this.#root.with(options).read({ type: 'sessionList', after, limit: 0 });
       const { sessions, more }: { sessions: readonly SessionInfo[]; more: boolean } = unwrapReadResponse(
         'sessionList',
         response,
@@ -84,10 +84,7 @@ export class Sessions {
    */
   async close(session: bigint, options: CallOptions = NO_OPTIONS): Promise<boolean> {
     const operation = encodeOperation({ type: 'sessionClose', id: checkInt64('a session', session) });
-    const response = await this.#calls.driver.call(
-      { kind: 'repeat', operation },
-      this.#calls.limits(options),
-    );
+    const response = await this.#root.with(options).send({ kind: 'repeat', operation });
     return unwrapWriteResponse('sessionClose', response).closed;
   }
 }

@@ -2,12 +2,12 @@
 import { encoder } from '../../wire/bytes/text-coders.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { type JobStatus, STATE_DIRECTORIES } from '../../wire/keys/queue-keys.ts';
-import { checkFunction, type TimeoutAndSignal } from '../arguments/checked-options.ts';
+import { checkFunction } from '../arguments/checked-options.ts';
 import { keyText } from '../arguments/keys.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import type { TxnStep } from '../keyspace/txn-types.ts';
+import type { Call } from '../requests/call.ts';
 import { toPartialChangeError, unwrapWriteResponse } from '../requests/responses.ts';
-import { untraced } from '../requests/untraced.ts';
 import { directoriesOf, type QueueStore } from './store.ts';
 
 /** Options of the calls that change the jobs of a queue in batches. `timeoutMs` applies to each batch. */
@@ -22,20 +22,16 @@ export interface BatchChange {
   readonly title: string;
   readonly statuses: readonly JobStatus[];
   /** Changes one job, and returns whether it still had one of the statuses. */
-  readonly apply: (id: string, limits: TimeoutAndSignal) => Promise<boolean>;
+  readonly apply: (id: string, call: Call) => Promise<boolean>;
 }
 
 /** The number of jobs that are changed concurrently, so that they share log entries. */
 const BATCH_JOBS = 256;
 
 /** Requeues the job if it is dead, and returns whether it was. */
-export async function retryJob(
-  queue: QueueStore<unknown>,
-  id: string,
-  limits: CallOptions,
-): Promise<boolean> {
+export async function retryJob(queue: QueueStore<unknown>, id: string, call: Call): Promise<boolean> {
   const retry = { type: 'queueRetry', key: queue.prefixBytes, job: encoder.encode(id) } as const;
-  return unwrapWriteResponse('queueRetry', await queue.context.calls.write(limits, retry)).wasDead;
+  return unwrapWriteResponse('queueRetry', await call.write(retry)).wasDead;
 }
 
 /**
@@ -47,16 +43,16 @@ export async function deleteJob(
   id: string,
   statuses: readonly JobStatus[],
   release: 'always' | 'unlessDead',
-  limits: TimeoutAndSignal,
+  call: Call,
 ): Promise<boolean> {
   const dirs = directoriesOf(statuses);
   const link = queue.key('dedupId', id);
   const others = STATE_DIRECTORIES.filter((dir) => !dirs.includes(dir));
   const when = others.map((dir) => ({ key: queue.key(dir, id), version: 0 }));
   const steps = ['item' as const, ...dirs].map((dir) => ({ delete: queue.key(dir, id) }));
-  const { store } = queue.context;
+  const store = queue.context.store(call);
   const withoutDedupId = [...when, { key: link, version: 0 }];
-  const first = await store.txn({ when: withoutDedupId, do: steps, otherwise: [{ get: link }] }, limits);
+  const first = await store.txn({ when: withoutDedupId, do: steps, otherwise: [{ get: link }] });
   if (first.succeeded) return first.results.some(({ deleted }) => deleted > 0);
   const [dedupId] = first.results;
   if (dedupId === undefined) return false;
@@ -77,7 +73,7 @@ export async function deleteJob(
   };
   const all = [...steps, { delete: link }, { txn: releasing }];
   const withDedupId = [...when, { key: link, version: dedupId.version }];
-  return (await store.txn({ when: withDedupId, do: all }, limits)).succeeded;
+  return (await store.txn({ when: withDedupId, do: all })).succeeded;
 }
 
 /**
@@ -87,22 +83,22 @@ export async function deleteJob(
 export async function changeJobs(
   queue: QueueStore<unknown>,
   { title, statuses, apply }: BatchChange,
-  { onProgress = () => {}, ...options }: JobBatchOptions,
+  { onProgress = () => {} }: JobBatchOptions,
+  call: Call,
 ): Promise<number> {
   checkFunction('onProgress', onProgress);
-  const { calls, store } = queue.context;
-  const limits = calls.limits(untraced(options));
+
   const prefix = queue.key('item');
   const range = { after: '', before: '0', size: BATCH_JOBS, keysOnly: true };
-  const newest = store.scan({ prefix }, { ...limits, reverse: true, limit: 1, keysOnly: true });
+  const newest = queue.context.store(call).scan({ prefix }, { reverse: true, limit: 1, keysOnly: true });
   for await (const { key } of newest) range.before = `${key.slice(prefix.length)}~`;
   // Unlike its state, the payload of a job cannot move between two scans.
   const dirs = statuses.length > 1 ? ['item' as const] : directoriesOf(statuses);
   let count = 0;
   try {
-    for await (const page of queue.pages(dirs, range, limits)) {
+    for await (const page of queue.pages(dirs, range, call)) {
       const changes = page.map(async ({ id }) => {
-        if (await apply(id, limits)) count += 1;
+        if (await apply(id, call)) count += 1;
       });
       await Promise.allSettled(changes);
       onProgress(count);

@@ -20,9 +20,9 @@ import { addErrorContext } from '../coordination/named-errors.ts';
 import { RENEWALS_PER_TTL, WATCH_PROGRESS_INTERVAL_MS } from '../engine/rules/timeouts-and-limits.ts';
 import type { ResponseMessage } from '../engine/state/request.ts';
 import type { Lease } from '../leases/lease.ts';
+import { Leases } from '../leases/leases.ts';
 import type { EngineDriver, WatchStream } from '../requests/driver.ts';
 import { unwrapWriteResponse } from '../requests/responses.ts';
-import { untraced } from '../requests/untraced.ts';
 import { JobClaim } from './claim.ts';
 import type { QueueStore } from './store.ts';
 
@@ -58,7 +58,7 @@ export function sendTake(
     readonly ends: readonly JobCompletion[];
   },
 ): Promise<ResponseMessage> {
-  const state = { ...owner.settings, wallMs: Math.floor(store.context.calls.driver.instant()[1]) };
+  const state = { ...owner.settings, wallMs: Math.floor(store.context.root.driver.instant()[1]) };
   const worker = encoder.encode(JSON.stringify(state));
   return owner.send(
     take.lease,
@@ -86,7 +86,7 @@ export class QueueClaims<Out> {
   constructor(store: QueueStore<Out>, lease: Lease, owner: QueueClaimsDeps) {
     this.lease = lease;
     this.#store = store;
-    this.#driver = store.context.calls.driver;
+    this.#driver = store.context.root.driver;
     this.#owner = owner;
     lease.explainLoss = (reason) => addErrorContext(store.prefix, reason);
     this.#driver.onAbort(lease.lost, () => {
@@ -174,7 +174,7 @@ export class QueueClaims<Out> {
       return;
     }
     this.#forcedRenewalAt = this.#driver.now();
-    void Promise.allSettled([this.#store.context.leases.renew(id, untraced({}))]);
+    void Promise.allSettled([new Leases(this.#store.context.root.base.untraced()).renew(id)]);
     this.#driver.flush();
   }
 

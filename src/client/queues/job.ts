@@ -8,12 +8,10 @@ import { toFence } from '../arguments/fence.ts';
 import { jobIdFromKey } from '../arguments/job-ids.ts';
 import { COMPLETION_TARGET, type CompletionTarget, checkDelay } from '../arguments/job-options.ts';
 import { keyBytes } from '../arguments/keys.ts';
-import { VIEW_PROPERTY } from '../arguments/keyspace-view.ts';
 import { defineMethods } from '../arguments/methods.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import { defineCustomInspect } from '../arguments/print.ts';
 import type { CoordinationContext } from '../coordination/lock-handle.ts';
-import type { RequestSender } from '../requests/request-sender.ts';
 import type { AttemptOutcome, JobClaim } from './claim.ts';
 
 const DISPOSED = 'the job was disposed without calling done(); to record a reason, call job.fail(error)';
@@ -179,7 +177,7 @@ export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposab
   readonly waitQueue: string;
   /** The fencing token: a revision that is higher than the tokens of all earlier attempts. */
   readonly token: number;
-  readonly #calls: RequestSender;
+
   readonly #claim: JobClaim<Out>;
   readonly #context: CoordinationContext;
   #completion: CompletionTarget | undefined;
@@ -192,7 +190,7 @@ export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposab
         fail: ['async', 2, [...CALL_OPTIONS, 'retry']],
         giveBack: ['async', 1, [...CALL_OPTIONS, 'delayMs']],
       },
-      (job, method, replacement) => job.#calls.checkOutsideTransact(`job.${method}`, replacement),
+      (job, method, replacement) => job.#context.root.checkOutsideTransact(`job.${method}`, replacement),
     );
     defineCustomInspect(this, ({ id, type, schedule, attempt, maxAttempts, lastError, entry }) => {
       return { id, type, schedule, attempt, maxAttempts, lastError, entry };
@@ -209,7 +207,7 @@ export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposab
     this.lastError = state.error;
     this.waitQueue = waitQueue;
     this.token = token;
-    this.#calls = context.calls.base;
+
     this.#claim = claim;
     this.#context = context;
   }
@@ -219,7 +217,7 @@ export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposab
    */
   get [COMPLETION_TARGET](): CompletionTarget {
     const claim = this.#claim;
-    const view = this.#context.store[VIEW_PROPERTY];
+    const { view } = this.#context;
     this.#completion ??= {
       view,
       key: keyBytes(this.entry.key, undefined),
@@ -301,15 +299,15 @@ export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposab
 
   async #end(end: AttemptOutcome, options: CallOptions): Promise<void> {
     const claim = this.#claim;
-    const limits = this.#calls.limits(options);
+    const call = this.#context.root.base.with(options);
     if ((claim.outcome ?? end.outcome) !== end.outcome) throw this.#finishedError();
     claim.end(end);
-    await this.#calls.waitAtMost(claim.settled, limits);
+    await call.waitFor(claim.settled);
     if (!claim.isSettled) {
-      const code = limits.signal?.aborted === true ? 'ABORTED' : 'TIMEOUT';
+      const code = call.signal?.aborted === true ? 'ABORTED' : 'TIMEOUT';
       throw new QuorateError(code, `the outcome of ${claim.title} is not confirmed yet`, {
         outcome: 'unknown',
-        cause: limits.signal?.reason,
+        cause: call.signal?.reason,
       });
     }
     const error = await claim.settled;

@@ -1,7 +1,7 @@
 /** Reads the last runs of schedules. The nodes record them (kv/queues/last-jobs.ts). */
 import { parseJobState, parseLastJob, STATE_DIRECTORIES } from '../../wire/keys/queue-keys.ts';
 import { jobIdFromKey } from '../arguments/job-ids.ts';
-import type { CallOptions } from '../arguments/options.ts';
+import type { Call } from '../requests/call.ts';
 import type { QueueStore } from './store.ts';
 
 /** The run of a schedule that started last, including one from `runSchedule`. */
@@ -28,16 +28,16 @@ export interface LastRun {
 export async function readLastRuns(
   queue: QueueStore<unknown>,
   names: readonly string[],
-  limits: CallOptions,
+  call: Call,
 ): Promise<readonly (LastRun | undefined)[]> {
-  const { store } = queue.context;
+  const store = queue.context.store(call);
   const recordKeys = names.map((name) => queue.key('lastJob', name));
   if (names.length === 0) return [];
-  const ids = (await store.getMany(recordKeys, limits)).map((entry) => parseLastJob(entry?.text() ?? '').job);
+  const ids = (await store.getMany(recordKeys)).map((entry) => parseLastJob(entry?.text() ?? '').job);
   const stateKeys = ids.flatMap((id) => (id ? STATE_DIRECTORIES.map((dir) => queue.key(dir, id)) : []));
   if (stateKeys.length === 0) return [];
   // The records are read again with the states, or a job that completes in between would count as removed.
-  const entries = await store.getMany([...recordKeys, ...stateKeys], limits);
+  const entries = await store.getMany([...recordKeys, ...stateKeys]);
   const states = new Map(entries.slice(names.length).map((entry) => [entry?.key, entry]));
   return ids.map((expectedId, at) => {
     const { job, occurrenceMs = 0, isDone } = parseLastJob(entries[at]?.text() ?? '');

@@ -27,11 +27,11 @@ import type { CallOptions } from '../arguments/options.ts';
 import type { DecodedValue, Value } from '../arguments/values.ts';
 import type { CoordinationContext, LockOptions } from '../coordination/lock-handle.ts';
 import { addErrorContext, namedCall } from '../coordination/named-errors.ts';
-import { WaitDeadline } from '../coordination/wait-deadline.ts';
+import { Waiter } from '../coordination/waiter.ts';
 import { alreadyAbortedError } from '../engine/state/request-errors.ts';
-import { CLEANUP_LIMITS, type RequestSender } from '../requests/request-sender.ts';
+import type { Call } from '../requests/call.ts';
 import { type PushResult, toPushResult, unwrapWriteResponse } from '../requests/responses.ts';
-import { untraced } from '../requests/untraced.ts';
+import { waitAtMost } from '../requests/waits.ts';
 import { type BatchChange, changeJobs, deleteJob, type JobBatchOptions, retryJob } from './changes.ts';
 import type { JobClaim } from './claim.ts';
 import type { Job, JobInfo } from './job.ts';
@@ -80,7 +80,7 @@ export interface PurgeOptions extends JobBatchOptions {
  * @typeParam Out - The type of the values that reads return.
  */
 export class Queue<In = Value, Out = DecodedValue<In>> {
-  readonly #calls: RequestSender;
+  readonly #root: Call;
   readonly #store: QueueStore<Out>;
   readonly #schedules: QueueSchedules;
   readonly #target: PushTarget<In>;
@@ -115,7 +115,7 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
         resume: ['async', 1, CALL_OPTIONS, ''],
         isPaused: ['asyncRead', 1, CALL_OPTIONS],
       },
-      (queue, method, replacement) => queue.#calls.checkOutsideTransact(`queue.${method}`, replacement),
+      (queue, method, replacement) => queue.#root.checkOutsideTransact(`queue.${method}`, replacement),
     );
   }
 
@@ -126,10 +126,10 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
     view: KeyspaceView<In, Out>,
     options: RetryOptions,
   ) {
-    this.#calls = context.calls;
+    this.#root = context.root;
     this.#store = new QueueStore(context, name, view.codec);
     this.#schedules = new QueueSchedules(this.#store);
-    const wallMs = (): number => context.calls.driver.instant()[1];
+    const wallMs = (): number => context.root.driver.instant()[1];
     this.#target = { key: this.#store.prefixBytes, view, settings: checkRetryOptions(options), wallMs };
   }
 
@@ -170,10 +170,10 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    */
   async push(value: In, options: PushOptions = {}): Promise<PushResult> {
     const push = toPush(this.#target, value, options);
-    const written = this.#calls
-      .write(untraced(options), push)
-      .then((message) => unwrapWriteResponse('queuePush', message));
-    return toPushResult(await this.#named('push', withFenceErrorContext(push.fence, written)));
+    const send = async (call: Call) => unwrapWriteResponse('queuePush', await call.write(push));
+    return toPushResult(
+      await this.#named('push', options, (call) => withFenceErrorContext(push.fence, send(call))),
+    );
   }
 
   /**
@@ -200,7 +200,7 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    */
   async schedule(name: string, spec: CronSpec, value: In, options: ScheduleOptions = {}): Promise<void> {
     const change = this[SCHEDULE_TARGET].upsert(name, spec, value, options);
-    await this.#named('schedule', this.#schedules.commit(change, this.#calls.deadline(untraced(options))));
+    await this.#named('schedule', options, (call) => this.#schedules.commit(change, call.begin({})));
   }
 
   /**
@@ -212,8 +212,9 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    * @throws `NOT_FOUND` if the queue has no such schedule.
    */
   async runSchedule(name: string, options: CallOptions = {}): Promise<PushResult> {
-    const limits = this.#calls.deadline(untraced(options));
-    return await this.#named('runSchedule', this.#schedules.run(checkScheduleName(name), limits));
+    return await this.#named('runSchedule', options, (call) =>
+      this.#schedules.run(checkScheduleName(name), call.begin({})),
+    );
   }
 
   /**
@@ -224,10 +225,8 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    * @returns `false` if the queue has no such schedule.
    */
   async unschedule(name: string, options: CallOptions = {}): Promise<boolean> {
-    const limits = this.#calls.deadline(untraced(options));
-    return await this.#named(
-      'unschedule',
-      this.#schedules.commit(this[SCHEDULE_TARGET].remove(name), limits),
+    return await this.#named('unschedule', options, (call) =>
+      this.#schedules.commit(this[SCHEDULE_TARGET].remove(name), call.begin({})),
     );
   }
 
@@ -238,7 +237,7 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    */
   async *schedules(options: CallOptions = {}): AsyncGenerator<ScheduleInfo, void, undefined> {
     try {
-      yield* this.#schedules.list(this.#calls.limits(options));
+      yield* this.#schedules.list(this.#root.with(options));
     } catch (error) {
       throw QuorateError.is(error) ? addErrorContext(this.#store.prefix, error) : error;
     }
@@ -279,12 +278,12 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    * - `TOO_MANY_LEASES` if the client's principal has reached its lease quota.
    */
   async take(options: LockOptions = {}): Promise<Job<Out>> {
-    return await this.#named('take', this.#take(options));
+    return await this.#named('take', {}, (call) => this.#take(call, options));
   }
 
-  async #take(options: LockOptions): Promise<Job<Out>> {
+  async #take(parent: Call, options: LockOptions): Promise<Job<Out>> {
     const { ttlMs, label, signal } = options;
-    const deadline = new WaitDeadline(this.#calls, this.#store.prefix, options);
+    const { call } = new Waiter(parent.waiting(options), this.#store.prefix);
     let job: Job<Out> | undefined;
     const taken = Promise.withResolvers<void>();
     // This worker stops at its first job, and lives until that has finished.
@@ -304,14 +303,14 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
     const running = worker.run({ prefersRegular: this.#lastTakeWasSuspect });
     const outcome = Promise.race([taken.promise, Promise.allSettled([running])]);
     try {
-      while (!worker.isStopping) await this.#calls.waitAtMost(outcome, deadline.limits());
+      while (!worker.isStopping) await call.waitFor(outcome);
       if (job !== undefined) return job;
       if (signal?.aborted === true) throw alreadyAbortedError(signal);
       await running;
       throw new QuorateError('CLOSED', 'the client was closed');
     } catch (error) {
       worker.stop();
-      await this.#calls.waitAtMost(outcome, CLEANUP_LIMITS);
+      await waitAtMost(call.driver, outcome);
       throw QuorateError.is(error) && error.code === 'TIMEOUT' ? (worker.outage ?? error) : error;
     }
   }
@@ -322,7 +321,7 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    * @param options - The timeout and abort signal.
    */
   async counts(options: CallOptions = {}): Promise<QueueCounts> {
-    return (await this.#named('counts', this.#store.overview(this.#calls.limits(untraced(options))))).counts;
+    return (await this.#named('counts', options, (call) => this.#store.overview(call))).counts;
   }
 
   /**
@@ -332,8 +331,7 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    * @param options - The timeout and abort signal.
    */
   async get(id: string, options: CallOptions = {}): Promise<JobInfo<Out> | undefined> {
-    const limits = this.#calls.limits(untraced(options));
-    return await this.#named('get', this.#store.get(toStoredJobId(id), limits));
+    return await this.#named('get', options, (call) => this.#store.get(toStoredJobId(id), call));
   }
 
   /**
@@ -347,7 +345,7 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
       throw invalidArgumentError(`job status must be one of ${JOB_STATUSES.join(', ')}`);
     }
     try {
-      yield* this.#store.list(status, toStoredJobId(after), this.#calls.limits(options));
+      yield* this.#store.list(status, toStoredJobId(after), this.#root.with(options));
     } catch (error) {
       throw QuorateError.is(error) ? addErrorContext(this.#store.prefix, error) : error;
     }
@@ -370,7 +368,7 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    * @returns `false` if no dead-letter job has this ID.
    */
   async retry(id: string, options: CallOptions = {}): Promise<boolean> {
-    return await this.#named('retry', retryJob(this.#store, toStoredJobId(id), untraced(options)));
+    return await this.#named('retry', options, (call) => retryJob(this.#store, toStoredJobId(id), call));
   }
 
   /**
@@ -384,7 +382,7 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
     return await this.#changeJobs('retryDeadLetters', options, {
       title: 'the retry',
       statuses: ['dead'],
-      apply: (id, limits) => retryJob(this.#store, id, limits),
+      apply: (id, call) => retryJob(this.#store, id, call),
     });
   }
 
@@ -398,9 +396,9 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    * @returns `false` if the job is running or does not exist; `get` tells which.
    */
   async remove(id: string, options: CallOptions = {}): Promise<boolean> {
-    const limits = this.#calls.limits(untraced(options));
-    const deleted = deleteJob(this.#store, toStoredJobId(id), REMOVABLE_STATUSES, 'unlessDead', limits);
-    return await this.#named('remove', deleted);
+    return await this.#named('remove', options, (call) =>
+      deleteJob(this.#store, toStoredJobId(id), REMOVABLE_STATUSES, 'unlessDead', call),
+    );
   }
 
   /**
@@ -414,7 +412,7 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
     return await this.#changeJobs('removeDeadLetters', options, {
       title: 'the removal',
       statuses: ['dead'],
-      apply: (id, limits) => deleteJob(this.#store, id, ['dead'], 'unlessDead', limits),
+      apply: (id, call) => deleteJob(this.#store, id, ['dead'], 'unlessDead', call),
     });
   }
 
@@ -427,15 +425,15 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    * @returns The number of deleted jobs.
    */
   async purge(options: PurgeOptions = {}): Promise<number> {
-    const { status, ...batchOptions } = options;
+    const { status } = options;
     const statuses = REMOVABLE_STATUSES.filter((each) => status === undefined || each === status);
     if (statuses.length === 0) {
       throw invalidArgumentError(`job status must be one of ${REMOVABLE_STATUSES.join(', ')}`);
     }
-    return await this.#changeJobs('purge', batchOptions, {
+    return await this.#changeJobs('purge', options, {
       title: 'the purge',
       statuses,
-      apply: (id, limits) => deleteJob(this.#store, id, statuses, 'always', limits),
+      apply: (id, call) => deleteJob(this.#store, id, statuses, 'always', call),
     });
   }
 
@@ -468,32 +466,30 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    * @param options - The timeout and abort signal.
    */
   async isPaused(options: CallOptions = {}): Promise<boolean> {
-    return (await this.#named('isPaused', this.#store.overview(this.#calls.limits(untraced(options)))))
-      .isPaused;
+    return (await this.#named('isPaused', options, (call) => this.#store.overview(call))).isPaused;
   }
 
   /** Returns whether the call has changed the queue. */
   async #setPaused(method: 'pause' | 'resume', options: CallOptions): Promise<boolean> {
     const isPaused = method === 'pause';
-    const sent = this.#calls.write(untraced(options), {
-      type: 'queuePause',
-      key: this.#target.key,
-      isPaused,
-    });
-    const response = sent.then((message) => unwrapWriteResponse('queuePause', message));
-    return (await this.#named(method, response)).wasPaused !== isPaused;
+    const operation = { type: 'queuePause', key: this.#target.key, isPaused } as const;
+    return await this.#named(
+      method,
+      options,
+      async (call) => unwrapWriteResponse('queuePause', await call.write(operation)).wasPaused !== isPaused,
+    );
   }
 
   #changeJobs(method: string, options: JobBatchOptions, change: BatchChange): Promise<number> {
-    return this.#named(method, changeJobs(this.#store, change, options));
+    return this.#named(method, options, (call) => changeJobs(this.#store, change, options, call));
   }
 
   get #workerDeps(): QueueWorkerDeps<Out> {
     return { store: this.#store, schedules: this.#schedules, retry: this.#target.settings };
   }
 
-  #named<T>(method: string, work: Promise<T>): Promise<T> {
-    return namedCall(this.#calls, `queue.${method}`, this.#store.prefix, work);
+  #named<T>(method: string, options: CallOptions, work: (call: Call) => Promise<T>): Promise<T> {
+    return namedCall(this.#root.with(options), `queue.${method}`, this.#store.prefix, work);
   }
 }
 

@@ -17,15 +17,13 @@ import { cronFields, nextOccurrenceMs } from '../arguments/cron.ts';
 import type { Entry } from '../arguments/entry.ts';
 import { PUSH_TARGET, type Pushable, type ScheduleChange } from '../arguments/job-options.ts';
 import { compareKeys } from '../arguments/keys.ts';
-import { VIEW_PROPERTY } from '../arguments/keyspace-view.ts';
 import { whyScheduleMisleads } from '../arguments/misleading-cron.ts';
-import type { CallOptions } from '../arguments/options.ts';
 import type { Value } from '../arguments/values.ts';
 import type { CoordinationContext } from '../coordination/lock-handle.ts';
 import { type AnyTxn, toTxn } from '../keyspace/txn-encode.ts';
 import type { TxnStep } from '../keyspace/txn-types.ts';
+import type { Call } from '../requests/call.ts';
 import { type PushResult, unwrapWriteResponse } from '../requests/responses.ts';
-import { untraced } from '../requests/untraced.ts';
 import { readLastRuns } from './last-runs.ts';
 import {
   DRIFT_TOLERANCE_MS,
@@ -40,13 +38,10 @@ import {
 import { countSkips, NO_SKIPS, reportSkips, type ScheduledRun } from './skips.ts';
 import type { QueueStore } from './store.ts';
 
-/** Returns the limits of the next request. */
-type Limits = () => CallOptions;
-
 /** The writes that change a schedule, given the time of its last run. */
 type Steps = (lastRunMs: number) => readonly TxnStep[];
 /** Chooses the writes for the current state of a schedule; null if it needs none. */
-type Plan = (stored: StoredSchedule | undefined, limits: Limits) => Promise<Steps | null>;
+type Plan = (stored: StoredSchedule | undefined, call: Call) => Promise<Steps | null>;
 
 interface NextJob {
   readonly name: string;
@@ -61,19 +56,21 @@ interface NextJob {
 const PAGE_SCHEDULES = 100;
 /** How long a run is remembered, and so the largest difference between clocks that cannot repeat it. */
 const MAX_CLOCK_SKEW_MS = 600_000;
-/** Repairs have the client's own timeout. */
-const IN_BACKGROUND: Limits = () => untraced({});
+
 const PENDING_STATUSES = ['delayed', 'waiting'] as const;
 
 export class QueueSchedules {
   readonly #queue: QueueStore<unknown>;
   readonly #keys: CoordinationContext['store'];
+  /** Repairs have the client's own timeout. */
+  readonly #background: Call;
   /** Where and when `repairIfDue` continues. All workers of one `Queue` object share it. */
   #nextRepair = { after: '', at: -Infinity };
 
   constructor(queue: QueueStore<unknown>) {
     this.#queue = queue;
     this.#keys = queue.context.store;
+    this.#background = queue.context.root.base.untraced();
   }
 
   /** Returns the change that creates or updates a schedule. Throws if the pattern is invalid. */
@@ -81,7 +78,7 @@ export class QueueSchedules {
     // An invalid pattern is reported even during an outage.
     nextOccurrenceMs(definition, this.#wallMs());
     const doubt = whyScheduleMisleads(definition);
-    const plan: Plan = async (stored, limits) => {
+    const plan: Plan = async (stored, call) => {
       // An application declares its schedules at every start, and must still start if one of them is stored.
       if (doubt !== null && (stored === undefined || !hasSameTimes(stored.record, definition))) {
         throw invalidArgumentError(doubt);
@@ -89,7 +86,7 @@ export class QueueSchedules {
       const isIdentical =
         stored?.pending !== undefined &&
         isSameDefinition(stored.record, definition) &&
-        compareKeys(await this.#template(name, limits), value) === 0;
+        compareKeys(await this.#template(name, call), value) === 0;
       if (isIdentical) return null;
       return (lastRunMs) => [
         { put: this.#queue.key('template', name), value },
@@ -120,38 +117,38 @@ export class QueueSchedules {
   }
 
   /** Commits a change, and starts again after a conflict. Returns false if there was nothing to change. */
-  async commit({ prepare }: ScheduleChange, limits: Limits): Promise<boolean> {
+  async commit({ prepare }: ScheduleChange, call: Call): Promise<boolean> {
     for (;;) {
-      const txn = await prepare(limits);
+      const txn = await prepare(call);
       if (txn.do.length === 0) return false;
-      const response = await this.#queue.context.calls.write(limits(), txn);
+      const response = await call.write(txn);
       if (unwrapWriteResponse('txn', response).succeeded) return true;
     }
   }
 
   /** Adds a job of a schedule that is due now. The schedule's record and its pending job stay as they are. */
-  async run(name: string, limits: Limits): Promise<PushResult> {
+  async run(name: string, call: Call): Promise<PushResult> {
     const recordKey = this.#queue.key('schedule', name);
     for (;;) {
-      const entry = await this.#keys.get(recordKey, limits());
+      const entry = await this.#keys(call).get(recordKey);
       if (entry === undefined) throw new QuorateError('NOT_FOUND', `there is no schedule "${name}"`);
       const { jobOptions } = parseScheduleRecord(entry.text());
-      const value = await this.#template(name, limits);
+      const value = await this.#template(name, call);
       const push = { ...jobOptions, push: this.#toPushable(name, Math.floor(this.#wallMs())), value };
       const when = [{ key: recordKey, modRevision: entry.modRevision }];
-      const outcome = await this.#keys.txn({ when, do: [push] }, limits());
+      const outcome = await this.#keys(call).txn({ when, do: [push] });
       if (outcome.succeeded) return outcome.results[0];
     }
   }
 
-  async *list(limits: CallOptions): AsyncGenerator<ScheduleInfo> {
+  async *list(call: Call): AsyncGenerator<ScheduleInfo> {
     for (let after: string | undefined = ''; after !== undefined;) {
-      const page = await this.#readPage(after, () => limits);
+      const page = await this.#readPage(after, call);
       const wallMs = this.#wallMs();
       const lastRuns = await readLastRuns(
         this.#queue,
         page.map(({ name }) => name),
-        limits,
+        call,
       );
       yield* page.map((stored, at) => toScheduleInfo(stored, lastRuns[at], wallMs));
       after = page[PAGE_SCHEDULES - 1]?.name;
@@ -168,12 +165,12 @@ export class QueueSchedules {
       // If another client has added the next job, the record still has to show that a run took the count.
       const takesSkips = reportSkips(stored.record.skips, runs) !== stored.record.skips;
       if (!needsRepair(stored) && !takesSkips) return null;
-      const value = await this.#template(name, IN_BACKGROUND);
+      const value = await this.#template(name, this.#background);
       const next = { name, stored, definition: stored.record, value, runs };
       return (lastRunMs) => this.#pushSteps(next, lastRunMs);
     };
     try {
-      await this.commit(this.#toChange(name, plan), IN_BACKGROUND);
+      await this.commit(this.#toChange(name, plan), this.#background);
     } catch (cause) {
       if (!QuorateError.is(cause)) throw cause;
       const { code, message, outcome, details } = cause;
@@ -191,12 +188,12 @@ export class QueueSchedules {
    * page. Never rejects.
    */
   async repairIfDue(intervalMs: number, onError: (error: unknown) => void): Promise<void> {
-    const now = this.#queue.context.calls.driver.now();
+    const now = this.#queue.context.root.driver.now();
     if (now < this.#nextRepair.at) return;
     this.#nextRepair.at = now + intervalMs;
     for (let goesOn = true; goesOn;) {
       // The worker's own requests report an outage or a missing permission.
-      const page = await this.#readPage(this.#nextRepair.after, IN_BACKGROUND).catch(() => null);
+      const page = await this.#readPage(this.#nextRepair.after, this.#background).catch(() => null);
       if (page === null) return;
       const repairs = await Promise.allSettled(page.filter(needsRepair).map(({ name }) => this.repair(name)));
       for (const repair of repairs) if (repair.status === 'rejected') onError(repair.reason);
@@ -206,22 +203,22 @@ export class QueueSchedules {
   }
 
   #toChange(name: string, plan: Plan): ScheduleChange {
-    const prepare = async (limits: Limits): Promise<TxnOperation> =>
-      toTxn(await this.#prepare(name, plan, limits), this.#keys[VIEW_PROPERTY]);
+    const prepare = async (call: Call): Promise<TxnOperation> =>
+      toTxn(await this.#prepare(name, plan, call), this.#queue.context.view);
     return { queue: this.#queue.prefix, name, pushes: true, prepare };
   }
 
   /** Returns the writes that `plan` chooses for the current state of a schedule. They also delete the pending job. */
-  async #prepare(name: string, plan: Plan, limits: Limits): Promise<AnyTxn<unknown>> {
+  async #prepare(name: string, plan: Plan, call: Call): Promise<AnyTxn<unknown>> {
     const recordKey = this.#queue.key('schedule', name);
     const lastRunKey = this.#queue.key('lastRun', name);
-    const entry = await this.#keys.get(recordKey, limits());
-    const [stored] = await this.#withPendingJobs(entry === undefined ? [] : [entry], limits);
+    const entry = await this.#keys(call).get(recordKey);
+    const [stored] = await this.#withPendingJobs(entry === undefined ? [] : [entry], call);
     const when = [{ key: recordKey, modRevision: stored?.revision ?? 0 }];
-    const toSteps = await plan(stored, limits);
+    const toSteps = await plan(stored, call);
     if (toSteps === null) return { when, do: [] };
     // This is read after the job's state, so that its TTL cannot date from before the job started.
-    const lastRun = await this.#keys.get(lastRunKey, limits());
+    const lastRun = await this.#keys(call).get(lastRunKey);
     when.push({ key: lastRunKey, modRevision: lastRun?.modRevision ?? 0 });
     const steps = [...toSteps(lastRunMsOf(stored, lastRun))];
     if (stored?.pending !== undefined) {
@@ -257,7 +254,7 @@ export class QueueSchedules {
   #toPushable(name: string, occurrenceMs: number): Pushable<Value> {
     const target = {
       key: this.#queue.prefixBytes,
-      view: this.#keys[VIEW_PROPERTY],
+      view: this.#queue.context.view,
       settings: { schedule: name, occurrenceMs },
       wallMs: () => this.#wallMs(),
     };
@@ -270,22 +267,22 @@ export class QueueSchedules {
     return { put: this.#queue.key('lastRun', name), value: String(lastRunMs), ttlMs };
   }
 
-  async #readPage(after: string, limits: Limits): Promise<readonly StoredSchedule[]> {
+  async #readPage(after: string, call: Call): Promise<readonly StoredSchedule[]> {
     const range = { prefix: this.#queue.key('schedule') };
-    const options = { ...limits(), after: this.#queue.key('schedule', after), limit: PAGE_SCHEDULES };
+    const options = { after: this.#queue.key('schedule', after), limit: PAGE_SCHEDULES };
     const entries: Entry[] = [];
-    for await (const entry of this.#keys.scan(range, options)) entries.push(entry);
-    return await this.#withPendingJobs(entries, limits);
+    for await (const entry of this.#keys(call).scan(range, options)) entries.push(entry);
+    return await this.#withPendingJobs(entries, call);
   }
 
-  async #withPendingJobs(entries: readonly Entry[], limits: Limits): Promise<readonly StoredSchedule[]> {
+  async #withPendingJobs(entries: readonly Entry[], call: Call): Promise<readonly StoredSchedule[]> {
     if (entries.length === 0) return [];
     // Reading the clock first keeps a slow response from looking like a postponed job.
     const wallMs = this.#wallMs();
     const stateKeys = entries.flatMap(({ modRevision }) =>
       PENDING_STATUSES.map((status) => this.#queue.key(status, storedJobId(modRevision, 0))),
     );
-    const states = await this.#keys.getMany(stateKeys, limits());
+    const states = await this.#keys(call).getMany(stateKeys);
     return entries.map((entry, at) => {
       const record = parseScheduleRecord(entry.text());
       const [delayed, waiting] = states.slice(2 * at, 2 * at + 2);
@@ -304,12 +301,12 @@ export class QueueSchedules {
     });
   }
 
-  async #template(name: string, limits: Limits): Promise<Uint8Array> {
-    return (await this.#keys.get(this.#queue.key('template', name), limits()))?.value ?? new Uint8Array(0);
+  async #template(name: string, call: Call): Promise<Uint8Array> {
+    return (await this.#keys(call).get(this.#queue.key('template', name)))?.value ?? new Uint8Array(0);
   }
 
   #wallMs(): number {
-    return this.#queue.context.calls.driver.instant()[1];
+    return this.#queue.context.root.driver.instant()[1];
   }
 }
 

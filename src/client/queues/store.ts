@@ -10,14 +10,14 @@ import {
   workerIdOf,
 } from '../../wire/keys/queue-keys.ts';
 import { waitQueuePrefix } from '../../wire/keys/wait-queue-keys.ts';
-import type { TimeoutAndSignal } from '../arguments/checked-options.ts';
 import type { Codec } from '../arguments/codec.ts';
 import type { Entry } from '../arguments/entry.ts';
 import { keyText } from '../arguments/keys.ts';
 import { type KeyspaceView, ROOT_KEYSPACE_VIEW } from '../arguments/keyspace-view.ts';
 import type { CoordinationContext } from '../coordination/lock-handle.ts';
-import type { Keyspace } from '../keyspace/keyspace.ts';
+import { Keyspace } from '../keyspace/keyspace.ts';
 import { MAX_BATCH_ITEMS, readInBatches } from '../requests/batched-reads.ts';
+import type { Call } from '../requests/call.ts';
 import { checkNotAborted, unwrapReadResponse } from '../requests/responses.ts';
 import { type FoundJob, JobInfo } from './job.ts';
 
@@ -51,14 +51,15 @@ export class QueueStore<Out> {
   readonly prefixBytes: Uint8Array;
   /** The whole store, with the queue's codec. */
   readonly payloads: KeyspaceView<never, Out>;
-  readonly #keys: Keyspace<never, Out>;
+  readonly #keys: (call: Call) => Keyspace<never, Out>;
 
   constructor(context: CoordinationContext, name: string, codec: Codec<never, Out>) {
     this.context = context;
     this.prefixBytes = waitQueuePrefix('queue', name);
     this.prefix = keyText(this.prefixBytes);
     this.payloads = ROOT_KEYSPACE_VIEW.withCodec(codec);
-    this.#keys = context.store.withCodec(codec);
+    const view = context.view.withCodec(codec);
+    this.#keys = (call) => new Keyspace(call.internal(), view);
   }
 
   key(dir: QueueDirectory, id = ''): string {
@@ -66,9 +67,9 @@ export class QueueStore<Out> {
   }
 
   /** Returns the counts and the pause at one revision. */
-  async overview(limits: TimeoutAndSignal): Promise<QueueOverview> {
+  async overview(call: Call): Promise<QueueOverview> {
     const steps = COUNTED_DIRECTORIES.map((dir) => ({ count: { prefix: this.key(dir) } }));
-    return toOverview((await this.#keys.txn({ do: steps }, limits)).results);
+    return toOverview((await this.#keys(call).txn({ do: steps })).results);
   }
 
   /** Like `overview`, given all keys of the queue. */
@@ -77,46 +78,41 @@ export class QueueStore<Out> {
     return toOverview(prefixes.map((prefix) => entries.filter(({ key }) => key.startsWith(prefix)).length));
   }
 
-  async get(id: string, limits: TimeoutAndSignal): Promise<JobInfo<Out> | undefined> {
+  async get(id: string, call: Call): Promise<JobInfo<Out> | undefined> {
     // The payload has a read of its own, because the largest value is readable only as the single record of a
     // response.
     const steps = STATE_DIRECTORIES.map((dir) => ({ get: this.key(dir, id) }));
     const [entry, { results: states }] = await Promise.all([
-      this.#keys.get(this.key('item', id), limits),
-      this.#keys.txn({ do: steps }, limits),
+      this.#keys(call).get(this.key('item', id)),
+      this.#keys(call).txn({ do: steps }),
     ]);
     const at = states.findIndex((state) => state !== undefined);
     const status = STATE_DIRECTORIES.map(statusOfDirectory)[at];
     const stateEntry = states[at];
-    return (
-      entry && status && stateEntry && (await this.#describe([{ entry, status, stateEntry }], limits))[0]
-    );
+    return entry && status && stateEntry && (await this.#describe([{ entry, status, stateEntry }], call))[0];
   }
 
-  async *list(status: JobStatus, after: string, limits: TimeoutAndSignal): AsyncGenerator<JobInfo<Out>> {
+  async *list(status: JobStatus, after: string, call: Call): AsyncGenerator<JobInfo<Out>> {
     const range = { after, before: '~', size: MAX_BATCH_ITEMS, keysOnly: false };
     const withPayloads = async (states: readonly JobKey[]) => {
-      const payloads = await this.#keys.getMany(
-        states.map(({ id }) => this.key('item', id)),
-        limits,
-      );
+      const payloads = await this.#keys(call).getMany(states.map(({ id }) => this.key('item', id)));
       // A job that has ended since its state was read has no payload.
       const jobs = states.flatMap(({ entry: stateEntry }, at) => {
         const entry = payloads[at];
         return entry === undefined ? [] : [{ entry, status, stateEntry }];
       });
-      return await this.#describe(jobs, limits);
+      return await this.#describe(jobs, call);
     };
-    for await (const states of this.pages(directoriesOf([status]), range, limits)) {
+    for await (const states of this.pages(directoriesOf([status]), range, call)) {
       for await (const job of readInBatches(states, withPayloads)) {
-        checkNotAborted(limits.signal);
+        checkNotAborted(call.signal);
         yield job;
       }
     }
   }
 
   /** Returns the jobs whose states have been read, with the holders of those that are running. */
-  async #describe(jobs: readonly FoundJob<Out>[], limits: TimeoutAndSignal): Promise<JobInfo<Out>[]> {
+  async #describe(jobs: readonly FoundJob<Out>[], call: Call): Promise<JobInfo<Out>[]> {
     const parsed = jobs.map((job) => ({ ...job, state: parseJobState(job.stateEntry.text()) }));
     const running = parsed.filter(({ status }) => status === 'running');
     if (running.length === 0) return parsed.map((job) => new JobInfo(job));
@@ -124,8 +120,8 @@ export class QueueStore<Out> {
     const workerKeys = leases.map((lease) => this.key('worker', workerIdOf(lease)));
     const hasStartTimes = running.some(({ state }) => state.startedAtMs !== undefined);
     const [workers, clusterTimeMs] = await Promise.all([
-      this.#keys.getMany(workerKeys, limits),
-      hasStartTimes ? this.#readClusterTimeMs(limits) : undefined,
+      this.#keys(call).getMany(workerKeys),
+      hasStartTimes ? this.#readClusterTimeMs(call) : undefined,
     ]);
     const labels = new Map(
       leases.map((lease, at) => [lease, parseWorkerState(workers[at]?.text() ?? '').who]),
@@ -135,8 +131,8 @@ export class QueueStore<Out> {
     );
   }
 
-  async #readClusterTimeMs(limits: TimeoutAndSignal): Promise<number> {
-    const response = await this.context.calls.read(limits, () => ({ type: 'clusterTime' }));
+  async #readClusterTimeMs(call: Call): Promise<number> {
+    const response = await call.read({ type: 'clusterTime' });
     return unwrapReadResponse('clusterTime', response).result.clusterTimeMs;
   }
 
@@ -144,14 +140,14 @@ export class QueueStore<Out> {
   async *pages(
     dirs: readonly QueueDirectory[],
     { after, before, size, keysOnly }: JobPages,
-    limits: TimeoutAndSignal,
+    call: Call,
   ): AsyncGenerator<readonly JobKey[]> {
     for (let last: string | undefined = after; last !== undefined;) {
       const found = new Map<string, JobKey>();
       const scans = dirs.map(async (dir) => {
         const prefix = this.key(dir);
         const range = { start: `${prefix}${last}\0`, end: prefix + before };
-        for await (const entry of this.#keys.scan(range, { ...limits, limit: size, keysOnly })) {
+        for await (const entry of this.#keys(call).scan(range, { limit: size, keysOnly })) {
           const id = entry.key.slice(prefix.length);
           found.set(id, { id, entry });
         }

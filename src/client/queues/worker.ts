@@ -4,17 +4,19 @@
  */
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { MAX_CLAIMS, MAX_TEXT_LENGTHS } from '../../wire/keys/queue-keys.ts';
-import { checkDuration, checkFunction, checkInteger } from '../arguments/checked-options.ts';
+import { checkDuration, checkFunction, checkInteger, checkSignal } from '../arguments/checked-options.ts';
 import type { RetryOptions } from '../arguments/job-options.ts';
 import { DEFAULT_LOCK_TTL_MS, type LockOptions } from '../coordination/lock-handle.ts';
 import { addErrorContext } from '../coordination/named-errors.ts';
-import { WaitDeadline } from '../coordination/wait-deadline.ts';
+import { Waiter } from '../coordination/waiter.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
+import { CLEANUP_TIMEOUT_MS } from '../engine/rules/timeouts-and-limits.ts';
 import type { ResponseMessage } from '../engine/state/request.ts';
 import type { LeaseWithWrite } from '../leases/lease-renewer.ts';
-import { CLEANUP_LIMITS, type RequestSender } from '../requests/request-sender.ts';
+import type { Call } from '../requests/call.ts';
+import type { EngineDriver } from '../requests/driver.ts';
 import { throwIfRejected } from '../requests/responses.ts';
-import { untraced } from '../requests/untraced.ts';
+import { pause, waitAtMost } from '../requests/waits.ts';
 import type { JobClaim } from './claim.ts';
 import { CLAIM_RETRY_DELAY_MS, QueueClaims, type QueueClaimsDeps, sendTake } from './claims.ts';
 import { Job } from './job.ts';
@@ -100,7 +102,9 @@ export class QueueWorker<Out> {
   outage: QuorateError | undefined;
   readonly #store: QueueStore<Out>;
   readonly #schedules: QueueSchedules;
-  readonly #calls: RequestSender;
+  readonly #driver: EngineDriver;
+  /** The parent of the worker's requests, which have the client's own timeout. */
+  readonly #background: Call;
   readonly #handler: ClaimHandler<Out>;
   readonly #options: WorkOptions<Out>;
   readonly #concurrency: number;
@@ -124,26 +128,27 @@ export class QueueWorker<Out> {
     handler: ClaimHandler<Out>,
     options: WorkOptions<Out>,
   ) {
-    const calls = store.context.calls.base;
+    const background = store.context.root.base.untraced();
     const { concurrency = 1, ttlMs = DEFAULT_LOCK_TTL_MS, label = store.context.label } = options;
     if (typeof label !== 'string') throw invalidArgumentError('"label" must be a string');
     checkFunction('onError', options.onError ?? handler);
     checkDuration('jobTimeoutMs', options.jobTimeoutMs ?? 1, 1);
-    calls.limits({ signal: options.signal });
+    checkSignal(options.signal);
     this.#store = store;
     this.#schedules = schedules;
-    this.#calls = calls;
+    this.#driver = background.driver;
+    this.#background = background;
     this.#handler = handler;
     this.#options = options;
     this.#concurrency = Math.min(checkInteger('concurrency', concurrency, 1), MAX_CLAIMS);
     this.#ttlMs = checkDuration('ttlMs', ttlMs, MIN_TTL_MS);
     const { signal } = this.#giveUp;
-    const limits = untraced(calls.limits({ signal }));
+    const call = background.with({ signal });
     this.#owner = {
       settings: { ...retry, who: label.slice(0, MAX_TEXT_LENGTHS.who) },
       onChange: () => this.#wake(),
       send: async (lease, operation) => {
-        const response = await calls.driver.call({ kind: 'repeat', operation, lease }, limits);
+        const response = await call.send({ kind: 'repeat', operation, lease });
         throwIfRejected(response);
         return response;
       },
@@ -157,7 +162,7 @@ export class QueueWorker<Out> {
 
   stop(): void {
     if (this.isStopping) return;
-    this.#stoppedAt = this.#calls.driver.now();
+    this.#stoppedAt = this.#driver.now();
     this.#stop.abort();
     this.#onActivity();
   }
@@ -165,11 +170,11 @@ export class QueueWorker<Out> {
   /** With `prefersRegular`, regular jobs have priority until the worker has run a suspect. */
   run({ prefersRegular = false } = {}): Promise<void> {
     if (prefersRegular) this.#regularUntil = Infinity;
-    return this.#calls.outsideTransact(() => this.#run());
+    return this.#background.outsideTransact(() => this.#run());
   }
 
   async #run(): Promise<void> {
-    const { driver } = this.#calls;
+    const driver = this.#driver;
     const { signal } = this.#stop;
     const wasClosed = driver.isClosed;
     if (this.#options.signal?.aborted === true) this.stop();
@@ -188,9 +193,7 @@ export class QueueWorker<Out> {
         } else {
           this.#stopWith(named ?? error);
         }
-        if (code === 'TOO_MANY_LEASES') {
-          await this.#calls.pause(CLAIM_RETRY_DELAY_MS, { timeoutMs: CLAIM_RETRY_DELAY_MS, signal });
-        }
+        if (code === 'TOO_MANY_LEASES') await pause(driver, CLAIM_RETRY_DELAY_MS, signal);
       }
     }
     forget();
@@ -208,7 +211,7 @@ export class QueueWorker<Out> {
     const intervalMs = Math.min(this.#ttlMs, REPAIR_INTERVAL_MS);
     while (!signal.aborted) {
       await this.#schedules.repairIfDue(intervalMs, (error) => this.#reportRepair(error));
-      await this.#calls.pause(intervalMs, { timeoutMs: intervalMs, signal });
+      await pause(this.#driver, intervalMs, signal);
     }
   }
 
@@ -224,20 +227,17 @@ export class QueueWorker<Out> {
       const runs = claims.filter(({ job }) => job.state.schedule === name);
       return this.#schedules.repair(name, runs).catch((error: unknown) => this.#reportRepair(error));
     });
-    await this.#calls.waitAtMost(Promise.all(repairs), {
-      timeoutMs: CLAIM_RETRY_DELAY_MS,
-      signal: undefined,
-    });
+    await waitAtMost(this.#driver, Promise.all(repairs), CLAIM_RETRY_DELAY_MS);
   }
 
   #reportRepair(error: unknown): void {
-    if (this.isStopping || this.#calls.driver.isClosed) return;
+    if (this.isStopping || this.#driver.isClosed) return;
     this.#report(QuorateError.is(error) ? addErrorContext(this.#store.prefix, error) : error);
   }
 
   /** Sends a request until it has a response, and reports the errors that it outlasts. */
   #repeat<T>(signal: AbortSignal, send: () => Promise<T>): Promise<T> {
-    return new WaitDeadline(this.#calls, this.#store.prefix, { signal }).repeat(async () => {
+    return new Waiter(this.#background.waiting({ signal }), this.#store.prefix).repeat(async () => {
       try {
         const response = await send();
         this.outage = undefined;
@@ -261,15 +261,15 @@ export class QueueWorker<Out> {
     const demand = {
       maxJobs: mayClaim ? this.#concurrency : 0,
       mayRunAlone: this.#handling.size === 0,
-      prefersRegular: this.#calls.driver.now() <= this.#regularUntil,
+      prefersRegular: this.#driver.now() <= this.#regularUntil,
     };
-    const terms = untraced({ ttlMs: this.#ttlMs, signal: this.#stop.signal });
+    const call = this.#background.with({ signal: this.#stop.signal });
     const { signal } = this.#giveUp;
-    const granted = await renewer.grantWith(terms, {
+    const granted = await renewer.grantWith(call, this.#ttlMs, {
       send: (lease) => sendTake(this.#store, this.#owner, { ...demand, lease, number: 1, ends: [] }),
       // Even a stopping worker needs the lease, to give its jobs back. A revocation would fail their
       // attempts.
-      recover: (find) => this.#repeat(signal, () => find(untraced({ signal }))),
+      recover: (find) => this.#repeat(signal, () => find(this.#background.with({ signal }))),
     });
     return { ...granted, wanted: demand.maxJobs };
   }
@@ -282,7 +282,7 @@ export class QueueWorker<Out> {
       await this.#serve(
         claims,
         unstarted,
-        claims.receive(() => write({}), wanted),
+        claims.receive(() => write(this.#background), wanted),
       );
     } catch (error) {
       const reason = QuorateError.is(error) ? error : new QuorateError('INTERNAL', String(error));
@@ -292,7 +292,7 @@ export class QueueWorker<Out> {
       while (unstarted.length > 0) await this.#startHandlers(claims, unstarted);
       throw error;
     } finally {
-      await this.#calls.waitAtMost(claims.close(), { ...CLEANUP_LIMITS, signal });
+      await waitAtMost(this.#driver, claims.close(), CLEANUP_TIMEOUT_MS, signal);
     }
   }
 
@@ -302,7 +302,7 @@ export class QueueWorker<Out> {
     unstarted: JobClaim<Out>[],
     first: Promise<JobClaim<Out>[]>,
   ): Promise<void> {
-    const { driver } = this.#calls;
+    const driver = this.#driver;
     // Both waits around a job that runs alone are bounded, or one handler that hangs would stop the whole
     // worker.
     let drainUntil = Infinity;
@@ -357,7 +357,7 @@ export class QueueWorker<Out> {
 
   /** Starts one handler in each turn, for about `SLICE_MS`. Gives the jobs back that must not start. */
   async #startHandlers(claims: QueueClaims<Out>, unstarted: JobClaim<Out>[]): Promise<void> {
-    const { driver } = this.#calls;
+    const driver = this.#driver;
     const beganAt = driver.now();
     for (let claim = unstarted.shift(); claim !== undefined; claim = unstarted.shift()) {
       if (this.isStopping || claims.lease.lost.aborted) claim.end({ outcome: 'givenBack', delayMs: 0 });
@@ -369,7 +369,7 @@ export class QueueWorker<Out> {
       const busyMs = driver.now() - beganAt;
       if (busyMs < SLICE_MS) continue;
       while (claims.isRenewalDue && !claims.lease.lost.aborted && driver.now() < beganAt + 2 * busyMs) {
-        await this.#calls.pause(1, CLEANUP_LIMITS);
+        await pause(driver, 1);
       }
       return;
     }
@@ -382,7 +382,7 @@ export class QueueWorker<Out> {
    */
   async #probe(claim: JobClaim<Out>): Promise<void> {
     if (!this.#handling.has(claim)) return;
-    const { driver } = this.#calls;
+    const driver = this.#driver;
     const until = driver.now() + this.#nextProbe.forMs;
     for (let now = driver.now(); now < until && this.#handling.has(claim); now = driver.now()) {
       await this.#nextChange(SLICE_MS);
@@ -397,8 +397,7 @@ export class QueueWorker<Out> {
   }
 
   async #nextChange(atMostMs: number): Promise<void> {
-    const cancel =
-      atMostMs === Infinity ? undefined : this.#calls.driver.schedule(atMostMs, () => this.#wake());
+    const cancel = atMostMs === Infinity ? undefined : this.#driver.schedule(atMostMs, () => this.#wake());
     await new Promise<void>((resolve) => (this.#wake = resolve));
     cancel?.();
   }
@@ -409,7 +408,7 @@ export class QueueWorker<Out> {
     claim.hasStarted = true;
     if (claim.outcome !== undefined) return await this.#attempt(job, claim);
     if (job.schedule !== undefined && job.schedule.skipped > 0 && job.attempt === 1) {
-      this.#calls.driver.warn(toSkipWarning(claim.title, job.schedule.name, job.schedule.skipped));
+      this.#driver.warn(toSkipWarning(claim.title, job.schedule.name, job.schedule.skipped));
     }
     const run = async (): Promise<void> => {
       await this.#attempt(job, claim);
@@ -419,7 +418,7 @@ export class QueueWorker<Out> {
     };
     const { id, type, attempt } = job;
     // The rejection is only for the trace: `#attempt` has reported the error.
-    await this.#calls.driver.trace('queue.job', job.waitQueue, run, { id, type, attempt }).catch(() => {});
+    await this.#driver.trace('queue.job', job.waitQueue, run, { id, type, attempt }).catch(() => {});
   }
 
   /** Runs the handler unless the attempt has finished, and reports its errors. Never rejects. */
@@ -439,7 +438,7 @@ export class QueueWorker<Out> {
     const loss = (await claim.settled) ?? (claim.outcome === 'failed' ? claim.seenLoss : undefined);
     for (const error of loss === undefined ? errors : errors.add(loss)) {
       if (this.#options.onError !== undefined) this.#report(error, job);
-      else this.#calls.driver.warn(loss && error === loss ? loss : toJobWarning(claim.title, job, error));
+      else this.#driver.warn(loss && error === loss ? loss : toJobWarning(claim.title, job, error));
     }
   }
 
@@ -448,7 +447,7 @@ export class QueueWorker<Out> {
     if (jobTimeoutMs === undefined) return await this.#handler(job, claim);
     let hasReturned = false;
     const handled = Promise.resolve(this.#handler(job, claim)).then(() => (hasReturned = true));
-    await this.#calls.waitAtMost(handled, { timeoutMs: jobTimeoutMs, signal: undefined });
+    await waitAtMost(this.#driver, handled, jobTimeoutMs);
     if (hasReturned) return undefined;
     const error = new QuorateError('TIMEOUT', `${claim.title} did not finish within ${jobTimeoutMs} ms`);
     claim.lose(error);
@@ -460,7 +459,7 @@ export class QueueWorker<Out> {
     this.#wake();
     this.#cancelGiveUp?.();
     if (!this.isStopping || this.#handling.size > 0) return;
-    const { driver } = this.#calls;
+    const driver = this.#driver;
     // A response of a busy cluster can take seconds, so only a known outage shortens the wait.
     const timeoutMs = driver.hasService
       ? AFTER_STOP_MS
@@ -473,7 +472,7 @@ export class QueueWorker<Out> {
   /** Does not wait for `onError`, so that a slow one holds up no job. */
   #report(survived: unknown, job?: Job<Out>): void {
     const { onError } = this.#options;
-    const { driver } = this.#calls;
+    const driver = this.#driver;
     // The client itself warns of an outage.
     if (onError === undefined && driver.hasService && QuorateError.is(survived)) driver.warn(survived);
     (async () => await onError?.(survived, job))().catch((thrown: unknown) => this.#stopWith(thrown));

@@ -5,7 +5,6 @@ import { MAX_SERVER_FRAME_BYTES } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { decodeServerFrame, encodeClientMessages } from '../../wire/messages/client-codec.ts';
 import type { ClientLimits } from '../../wire/messages/client-protocol.ts';
-import { RESTARTS_ON_PROGRESS, type TimeoutAndSignal } from '../arguments/checked-options.ts';
 import { Engine, type EngineOptions, type EngineResults, type EngineStatus } from '../engine/engine.ts';
 import type { RequestPayload } from '../engine/rules/request-payload.ts';
 import { CLEANUP_TIMEOUT_MS, PROCESS_PAUSE_THRESHOLD_MS } from '../engine/rules/timeouts-and-limits.ts';
@@ -25,7 +24,6 @@ import {
   type TransactScope,
 } from './platform.ts';
 import { type ServiceChange, ServiceListeners } from './service-listeners.ts';
-import { IS_UNTRACED } from './untraced.ts';
 import { rateLimitedWarnings } from './warnings.ts';
 
 /**
@@ -36,6 +34,15 @@ import { rateLimitedWarnings } from './warnings.ts';
 const READS_PER_SEND = 64;
 
 const NOTHING_TO_RELEASE = (): void => {};
+
+/** What limits one request. */
+export interface RequestLimits {
+  readonly timeoutMs: number;
+  readonly signal: AbortSignal | undefined;
+  /** Whether this is the client's timeout, and not a deadline (engine/queues/queue-progress.ts). */
+  readonly restartsOnProgress?: boolean;
+  readonly isTraced?: boolean;
+}
 
 /** A pending request. `cancel` does nothing after the request has succeeded or failed. */
 export interface CancellableCall {
@@ -127,7 +134,7 @@ export class EngineDriver {
   }
 
   /** Starts the timeout of a wait that is not a request. The returned function gives the milliseconds left. */
-  countDown(limits: TimeoutAndSignal): () => number {
+  countDown(limits: RequestLimits): () => number {
     const { arrivals, progress } = this.#engine.queues;
     // No request is ahead of position 0, so nothing moves a deadline.
     const position = isDeadline(limits) ? 0 : arrivals;
@@ -181,7 +188,7 @@ export class EngineDriver {
    * While tracing is on, this method always returns null. The engine then rejects each call separately, so
    * that each call appears in the trace.
    */
-  rejection(limits: TimeoutAndSignal): Promise<never> | null {
+  rejection(limits: RequestLimits): Promise<never> | null {
     const isAdmitted = this.#engine.queues.admits('write', limits.timeoutMs, this.now(), isDeadline(limits));
     if (isAdmitted || this.#platform.trace?.isOn() === true) return null;
     this.#rejection ??= handledRejection(queueFullError());
@@ -191,7 +198,7 @@ export class EngineDriver {
   /**
    * Sends a request and returns its response. Unlike `start`, it offers no `cancel`, and so allocates less.
    */
-  call(work: RequestPayload, limits: TimeoutAndSignal): Promise<ResponseMessage> {
+  call(work: RequestPayload, limits: RequestLimits): Promise<ResponseMessage> {
     if (limits.signal !== undefined || this.#platform.trace?.isOn() === true) {
       return this.start(work, limits).response;
     }
@@ -200,7 +207,7 @@ export class EngineDriver {
     });
   }
 
-  #submit(work: RequestPayload, limits: TimeoutAndSignal, receiver: PromiseCallbacks): number {
+  #submit(work: RequestPayload, limits: RequestLimits, receiver: PromiseCallbacks): number {
     const now = this.now();
     const id = this.#engine.submit(work, limits.timeoutMs, now, receiver, isDeadline(limits));
     this.#scheduleFlush();
@@ -220,9 +227,9 @@ export class EngineDriver {
     if (sleptMs >= PROCESS_PAUSE_THRESHOLD_MS) this.#engine.onHostSlept(sleptMs, now);
   }
 
-  start(work: RequestPayload, limits: TimeoutAndSignal): CancellableCall {
+  start(work: RequestPayload, limits: RequestLimits): CancellableCall {
     const { trace } = this.#platform;
-    if (trace?.isOn() !== true || IS_UNTRACED in limits) return this.#begin(work, limits, null);
+    if (trace?.isOn() !== true || limits.isTraced === false) return this.#begin(work, limits, null);
     return trace.request(work, (traced) => this.#begin(work, limits, traced));
   }
 
@@ -241,7 +248,7 @@ export class EngineDriver {
     return trace.call(operation, waitQueue, work, job);
   }
 
-  #begin(work: RequestPayload, limits: TimeoutAndSignal, traced: CallDescription | null): CancellableCall {
+  #begin(work: RequestPayload, limits: RequestLimits, traced: CallDescription | null): CancellableCall {
     const { signal } = limits;
     if (signal?.aborted === true) {
       return { response: Promise.reject(alreadyAbortedError(signal)), cancel: () => {} };
@@ -453,8 +460,8 @@ export class EngineDriver {
   }
 }
 
-function isDeadline(limits: TimeoutAndSignal): boolean {
-  return !(RESTARTS_ON_PROGRESS in limits);
+function isDeadline(limits: RequestLimits): boolean {
+  return limits.restartsOnProgress !== true;
 }
 
 /**

@@ -4,10 +4,9 @@ import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import type { OperationResponse } from '../../wire/messages/client-protocol.ts';
 import { errorFromFailure } from '../../wire/messages/failure-to-error.ts';
 import { withBigintJson } from '../arguments/bigint-json.ts';
-import type { TimeoutAndSignal } from '../arguments/checked-options.ts';
 import { ROOT_KEYSPACE_VIEW } from '../arguments/keyspace-view.ts';
 import { resolvePayload, type WriteId } from '../engine/rules/request-payload.ts';
-import type { EngineDriver } from './driver.ts';
+import type { Call } from './call.ts';
 import {
   type DeleteResult,
   type IncrementResult,
@@ -79,12 +78,8 @@ function isSessionGone({ code }: QuorateError): boolean {
  * Asks the cluster for the outcome of a write, and then allows the cluster to drop the write's stored
  * response.
  */
-export async function resolveWrite(
-  driver: EngineDriver,
-  write: WriteId,
-  limits: TimeoutAndSignal,
-): Promise<ResolvedWrite> {
-  return toResolvedWrite(unwrapWriteResponse('resolve', await driver.call(resolvePayload(write), limits)));
+export async function resolveWrite(call: Call, write: WriteId): Promise<ResolvedWrite> {
+  return toResolvedWrite(unwrapWriteResponse('resolve', await call.send(resolvePayload(write))));
 }
 
 function toResolvedWrite({ resolution }: Extract<OperationResponse, { type: 'resolve' }>): ResolvedWrite {

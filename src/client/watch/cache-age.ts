@@ -6,9 +6,8 @@
  * 3. Measure the cache's age from T, and start over after a pause.
  */
 
+import type { Call } from '../requests/call.ts';
 import type { ClockReading } from '../requests/platform.ts';
-import type { RequestSender } from '../requests/request-sender.ts';
-import { untraced } from '../requests/untraced.ts';
 
 export const DISTANT_PAST: ClockReading = [Number.NEGATIVE_INFINITY, Number.NEGATIVE_INFINITY];
 
@@ -18,7 +17,7 @@ interface RevisionProbe {
 }
 
 export class CacheAgeTracker {
-  readonly #calls: RequestSender;
+  readonly #call: Call;
   readonly #key: Uint8Array;
   readonly #everyMs: number;
   #completeAt = DISTANT_PAST;
@@ -27,8 +26,8 @@ export class CacheAgeTracker {
   #cancelTimer: () => void = () => {};
   #isClosed = false;
 
-  constructor(calls: RequestSender, key: Uint8Array, everyMs: number) {
-    this.#calls = calls;
+  constructor(call: Call, key: Uint8Array, everyMs: number) {
+    this.#call = call;
     this.#key = key;
     this.#everyMs = everyMs;
     void this.#probeCurrentRevision();
@@ -37,7 +36,7 @@ export class CacheAgeTracker {
   /** An upper bound of the cached copy's age in milliseconds; Infinity until the initial load is complete. */
   get ageMs(): number {
     // The monotonic clock stands still while the machine sleeps, and the time of day can be set back.
-    const [monotonicMs, wallMs] = this.#calls.driver.instant();
+    const [monotonicMs, wallMs] = this.#call.driver.instant();
     return Math.max(monotonicMs - this.#completeAt[0], wallMs - this.#completeAt[1]);
   }
 
@@ -64,9 +63,9 @@ export class CacheAgeTracker {
   }
 
   async #probeCurrentRevision(): Promise<void> {
-    const sentAt = this.#calls.driver.instant();
+    const sentAt = this.#call.driver.instant();
     try {
-      const revision = await this.#calls.readRevision(this.#key, this.#calls.limits(untraced({})));
+      const revision = await this.#call.readRevision(this.#key);
       this.#open = { sentAt, revision };
       this.reached(this.#revision);
     } catch {
@@ -78,6 +77,6 @@ export class CacheAgeTracker {
 
   #scheduleProbe(): void {
     if (this.#isClosed) return;
-    this.#cancelTimer = this.#calls.driver.schedule(this.#everyMs, () => void this.#probeCurrentRevision());
+    this.#cancelTimer = this.#call.driver.schedule(this.#everyMs, () => void this.#probeCurrentRevision());
   }
 }

@@ -1,13 +1,7 @@
 import { checkArgumentCount } from '../../input/extra-arguments.ts';
-import { invalidArgumentError, QuorateError, timeoutWithoutEffect } from '../../wire/errors.ts';
+import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import type { KeyRange } from '../../wire/messages/client-protocol.ts';
-import {
-  CALL_OPTIONS,
-  checkDuration,
-  checkFunction,
-  checkInteger,
-  type TimeoutAndSignal,
-} from '../arguments/checked-options.ts';
+import { CALL_OPTIONS, checkDuration, checkFunction, checkInteger } from '../arguments/checked-options.ts';
 import { Entry } from '../arguments/entry.ts';
 import { isInAnyRange } from '../arguments/internal-keys.ts';
 import type { Key } from '../arguments/keys.ts';
@@ -20,10 +14,9 @@ import { defineCustomInspect } from '../arguments/print.ts';
 import type { Range } from '../arguments/ranges.ts';
 import type { DeepReadonly } from '../arguments/value-types.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
-import { alreadyAbortedError } from '../engine/state/request-errors.ts';
 import type { WatchStatus } from '../engine/watch-tracker.ts';
-import type { RequestSender } from '../requests/request-sender.ts';
-import { untraced } from '../requests/untraced.ts';
+import type { Call } from '../requests/call.ts';
+import { checkNotAborted } from '../requests/responses.ts';
 import { CacheAgeTracker, DISTANT_PAST } from './cache-age.ts';
 import { Watch } from './watch.ts';
 import type { WatchBatch } from './watch-options.ts';
@@ -78,7 +71,7 @@ const POLL_BACKOFF_FACTOR = 1.4;
  * @typeParam Out - The type of the values that reads return.
  */
 export class NearCache<Out = Uint8Array> implements AsyncDisposable {
-  readonly #calls: RequestSender;
+  readonly #root: Call;
   readonly #view: KeyspaceView<never, Out>;
   readonly #range: Range;
   readonly #parts: readonly KeyRange[];
@@ -121,25 +114,25 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   }
 
   /** Applications call `db.cache` instead. @internal */
-  constructor(calls: RequestSender, view: KeyspaceView<never, Out>, range: Range, options: CacheOptions) {
-    this.#calls = calls;
+  constructor(root: Call, view: KeyspaceView<never, Out>, range: Range, options: CacheOptions) {
+    this.#root = root;
     this.#view = view;
     this.#range = range;
     const { start } = view.range(range);
     this.#parts = view.parts(range);
     this.#confirmMs = checkDuration('confirmMs', options.confirmMs ?? CONFIRM_MS, MIN_CONFIRM_MS);
-    this.#onError = options.onError ?? ((error) => calls.driver.warn(error));
+    this.#onError = options.onError ?? ((error) => root.driver.warn(error));
     checkFunction('onError', this.#onError);
-    this.#age = new CacheAgeTracker(calls.base, start, this.#confirmMs);
+    this.#age = new CacheAgeTracker(root.base.untraced(), start, this.#confirmMs);
   }
 
   /**
    * Starts loading the range, and resolves when the initial load is complete. Called by `db.cache`. @internal
    */
   async load(options: CallOptions): Promise<void> {
-    void this.#calls.outsideTransact(() => this.#runWatchLoop(options.timeoutMs));
+    void this.#root.outsideTransact(() => this.#runWatchLoop(options.timeoutMs));
     try {
-      await this.#waitFor(1, this.#calls.startLimits(options));
+      await this.#waitFor(1, this.#root.waiting(options));
     } catch (error) {
       this.close();
       throw error;
@@ -240,7 +233,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
    */
   waitFor(revision: number | undefined, options?: CallOptions): Promise<void>;
   async waitFor(
-    revision: number | CallOptions = this.#calls.driver.seenRevision,
+    revision: number | CallOptions = this.#root.driver.seenRevision,
     options: CallOptions = {},
   ): Promise<void> {
     if (typeof revision === 'object') {
@@ -249,11 +242,11 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
     }
     checkInteger('revision', revision, 0);
     // This call queues nothing, so the client's queue does not extend its timeout.
-    const { timeoutMs, signal } = this.#calls.limits(options);
-    if (signal?.aborted === true) throw alreadyAbortedError(signal);
+    const call = this.#root.withTimeout(this.#root.timeoutMs).with(options);
+    checkNotAborted(call.signal);
     if (this.#revision >= revision) return;
     const stopPolling = this.#pollProgress();
-    await this.#waitFor(revision, { timeoutMs, signal }).finally(stopPolling);
+    await this.#waitFor(revision, call).finally(stopPolling);
   }
 
   /**
@@ -265,26 +258,20 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
     let cancel: () => void;
     const poll = (delayMs: number): void => {
       this.#watch?.requestProgress();
-      cancel = this.#calls.driver.schedule(delayMs, () => poll(delayMs * POLL_BACKOFF_FACTOR));
+      cancel = this.#root.driver.schedule(delayMs, () => poll(delayMs * POLL_BACKOFF_FACTOR));
     };
     poll(FIRST_POLL_DELAY_MS);
     return () => cancel();
   }
 
-  async #waitFor(revision: number, limits: TimeoutAndSignal): Promise<void> {
-    const { timeoutMs, signal } = limits;
-    const { driver } = this.#calls;
-    const leftMs = driver.countDown(limits);
+  async #waitFor(revision: number, parent: Call): Promise<void> {
+    const call = parent.start(() => `the cache did not reach revision ${revision}`);
+    const { driver, signal } = call;
     const wake = (): void => this.#changed.notifyAll();
     while (this.#entries === null || this.#revision < revision) {
       if (this.#end !== null) throw this.#end;
-      if (signal?.aborted === true) throw alreadyAbortedError(signal);
-      const waitMs = leftMs();
-      if (waitMs <= 0) {
-        const message = `the cache did not reach revision ${revision} within ${timeoutMs} ms`;
-        throw timeoutWithoutEffect(message);
-      }
-      const undo = [driver.schedule(waitMs, wake), driver.onAbort(signal, wake)];
+      checkNotAborted(signal);
+      const undo = [driver.schedule(call.nextTimeoutMs(), wake), driver.onAbort(signal, wake)];
       await this.#changed.wait();
       for (const each of undo) each();
     }
@@ -297,7 +284,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
    * @param options - A signal that ends the loop without closing the cache.
    */
   async *changes(options: Pick<CallOptions, 'signal'> = {}): AsyncGenerator<number, void, undefined> {
-    const { signal } = this.#calls.limits(options);
+    const { signal } = this.#root.with(options);
     for (let seen = this.#changedAt; ;) {
       if (signal?.aborted === true || (QuorateError.is(this.#end) && this.#end.code === 'CLOSED')) return;
       if (seen !== this.#changedAt) {
@@ -306,7 +293,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
         continue;
       }
       if (this.#end !== null) throw this.#end;
-      const forget = this.#calls.driver.onAbort(signal, () => this.#changed.notifyAll());
+      const forget = this.#root.driver.onAbort(signal, () => this.#changed.notifyAll());
       await this.#changed.wait();
       forget();
     }
@@ -344,15 +331,15 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   async #runWatchLoop(fillMs: number | undefined): Promise<void> {
     while (this.#end === null) {
       this.#loading = new Map();
-      this.#requestedAt = this.#calls.driver.instant();
-      const limits = this.#entries === null ? { timeoutMs: fillMs } : untraced({});
-      const options = { from: 'snapshot', progress: this.#confirmMs, ...limits } as const;
-      this.#watch = new Watch(this.#calls, this.#view, this.#range, options);
+      this.#requestedAt = this.#root.driver.instant();
+      const [parent, timeoutMs] = this.#entries === null ? [this.#root, fillMs] : [this.#root.untraced()];
+      const options = { from: 'snapshot', progress: this.#confirmMs, timeoutMs } as const;
+      this.#watch = new Watch(parent, this.#view, this.#range, options);
       try {
         for await (const batch of this.#watch) this.#applyBatch(batch);
         // Closing a client deletes its leased keys. A loop over `changes` that this has woken can still read
         // the cache.
-        await this.#calls.driver.endOfTurn();
+        await this.#root.driver.endOfTurn();
         this.#closeWith(new QuorateError('CLOSED', 'the client was closed'));
       } catch (error) {
         await this.#closeOrWaitBeforeRetry(error);
@@ -365,7 +352,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
     // Close the cache if the error is permanent, or if the initial load failed (`db.cache` then rejects).
     if (!isTransient(error) || this.#entries === null) return this.#closeWith(error);
     await new Promise<void>((resolve) => {
-      const cancel = this.#calls.driver.schedule(this.#confirmMs, resolve);
+      const cancel = this.#root.driver.schedule(this.#confirmMs, resolve);
       this.#cancelPause = () => {
         cancel();
         resolve();

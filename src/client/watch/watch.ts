@@ -1,8 +1,7 @@
-import { MAX_TIMER_MS } from '../../base/clock.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { KeyRange } from '../../wire/messages/client-protocol.ts';
 import type { WireWatchEvent as WireEvent } from '../../wire/messages/watch-events.ts';
-import { checkReadOptions, checkScanOptions, type TimeoutAndSignal } from '../arguments/checked-options.ts';
+import { checkReadOptions, checkScanOptions } from '../arguments/checked-options.ts';
 import { type BoundedRange, isInAnyRange } from '../arguments/internal-keys.ts';
 import type { Key } from '../arguments/keys.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
@@ -11,9 +10,9 @@ import { defineCustomInspect } from '../arguments/print.ts';
 import type { Range } from '../arguments/ranges.ts';
 import type { WatchUpdate } from '../engine/state/open-watch.ts';
 import type { WatchStatus } from '../engine/watch-tracker.ts';
-import type { WatchStream } from '../requests/driver.ts';
+import type { Call } from '../requests/call.ts';
+import type { EngineDriver, WatchStream } from '../requests/driver.ts';
 import type { RecordPage } from '../requests/read-queries-and-pages.ts';
-import type { RequestSender } from '../requests/request-sender.ts';
 import { fetchPages } from '../requests/scan.ts';
 import { AsyncQueue } from './async-queue.ts';
 import {
@@ -27,7 +26,8 @@ import {
 interface ResolvedWatchParams extends CheckedWatchOptions {
   readonly range: KeyRange;
   readonly hidden: readonly BoundedRange[];
-  readonly limits: TimeoutAndSignal;
+  /** Limits the start of the watch. */
+  readonly call: Call;
 }
 
 interface StartedWatch {
@@ -58,7 +58,7 @@ interface QueuedBatch<Out> {
  * @typeParam Out - The type of the values that reads return.
  */
 export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, AsyncDisposable {
-  readonly #calls: RequestSender;
+  readonly #driver: EngineDriver;
   readonly #view: KeyspaceView<never, Out>;
   readonly #queue = new AsyncQueue<QueuedBatch<Out>>();
   readonly #closed = new AbortController();
@@ -81,16 +81,11 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
   }
 
   /** Applications call `db.watch` instead. @internal */
-  constructor(
-    calls: RequestSender,
-    view: KeyspaceView<never, Out>,
-    target: Key | Range,
-    options: WatchOptions,
-  ) {
-    this.#calls = calls;
+  constructor(parent: Call, view: KeyspaceView<never, Out>, target: Key | Range, options: WatchOptions) {
+    this.#driver = parent.driver;
     this.#view = view;
-    this.#wasClientClosed = calls.driver.isClosed;
-    this.#started = this.#startWatch(target, options);
+    this.#wasClientClosed = parent.driver.isClosed;
+    this.#started = this.#startWatch(parent, target, options);
     // Avoid an unhandled rejection. If the start fails, the loop and `started()` report the error.
     this.#started.catch(() => {});
     this.#batches = this.#generateBatches();
@@ -150,49 +145,48 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
     };
   }
 
-  async #startWatch(target: Key | Range, options: WatchOptions): Promise<StartedWatch> {
+  async #startWatch(parent: Call, target: Key | Range, options: WatchOptions): Promise<StartedWatch> {
     const checked = checkWatchOptions(options);
-    const limits = { ...this.#calls.startLimits(options), signal: this.#closed.signal };
+    const call = parent.waiting(options).with({ signal: this.#closed.signal });
     const plan = {
       ...checked,
       range: this.#view.target(target),
       hidden: this.#view.hiddenIn(target),
-      limits,
+      call,
     };
     if (options.signal !== undefined) this.#closeOnAbort(options.signal);
     if (plan.from === 'snapshot') return await this.#beginSnapshot(plan);
     const { start } = plan.range;
-    const from =
-      plan.from === 'now' ? (await this.#calls.readRevisionBeforeWrites(start, limits)) + 1 : plan.from;
+    const from = plan.from === 'now' ? (await readRevisionBeforeWrites(call, start)) + 1 : plan.from;
     this.#openStream(plan, from);
     return { plan, from, snapshot: null };
   }
 
   #closeOnAbort(signal: AbortSignal): void {
     if (signal.aborted) this.#closeWith(signal.reason);
-    else this.#release = this.#calls.driver.onAbort(signal, (reason) => this.#closeWith(reason));
+    else this.#release = this.#driver.onAbort(signal, (reason) => this.#closeWith(reason));
   }
 
   async #beginSnapshot(plan: ResolvedWatchParams): Promise<StartedWatch> {
     // The watch has started with the first page. Later pages, which name its revision, wait through outages.
-    const unlimited = { ...plan.limits, timeoutMs: MAX_TIMER_MS };
+    const unlimited = plan.call.waiting({});
     const rest = fetchPages({
       range: plan.range,
       hidden: plan.hidden,
       terms: { ...checkReadOptions({}), ...checkScanOptions({}) },
       fetch: (query, minRevision) =>
-        this.#calls.startRead({ minRevision }, query, minRevision === 0 ? plan.limits : unlimited),
+        (minRevision === 0 ? plan.call : unlimited).startRead(query, { minRevision }),
     });
     const { value: first } = await rest.next();
     if (first === undefined) throw new Error('the scan returned no page');
     return { plan, from: first.revision + 1, snapshot: { first, rest } };
   }
 
-  #openStream(plan: ResolvedWatchParams, from: number, timeoutMs = plan.limits.timeoutMs): void {
+  #openStream(plan: ResolvedWatchParams, from: number, timeoutMs = plan.call.nextTimeoutMs()): void {
     if (this.#closed.signal.aborted) return;
     const { range, filter, previous, progressMs } = plan;
     const terms = { range, from, filter, previous, progressMs };
-    this.#stream = this.#calls.driver.watch(terms, timeoutMs, (news) => this.#enqueue(news, plan));
+    this.#stream = this.#driver.watch(terms, timeoutMs, (news) => this.#enqueue(news, plan));
   }
 
   /**
@@ -275,5 +269,19 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
       return { type: 'put', key: entry.key, entry, previous: undefined } as const;
     });
     return { type: 'snapshot', revision, events, isLast: resume === null };
+  }
+}
+
+/**
+ * Returns the store's current revision, and delays this client's new writes until the response arrives. These
+ * writes therefore get higher revisions than the result. Otherwise an application could start a watch, write a
+ * key, and never see that write in the watch.
+ */
+async function readRevisionBeforeWrites(call: Call, key: Uint8Array): Promise<number> {
+  const release = call.driver.holdWrites();
+  try {
+    return await call.readRevision(key);
+  } finally {
+    release();
   }
 }

@@ -88,7 +88,7 @@ export async function openSdkSubjects(db: sdk.Db): Promise<SdkSubjects> {
     },
     lease: {
       target: lease,
-      internal: ['catchUp', 'checkLost', 'onUnobservedLoss', 'end', 'abandon', 'explainLoss'],
+      internal: ['catchUp', 'checkLost', 'onUnobservedLoss', 'end', 'revokeIn', 'abandon', 'explainLoss'],
       methods: { revoke: [[{}], CALL] },
     },
     leases: {

@@ -35,7 +35,7 @@ export const CLIENT: readonly Mutant[] = [
     effect:
       'A client that stops waiting for a lock stays in the queue, so no client behind it ever gets the lock.',
     file: 'src/client/coordination/lock-handle.ts',
-    find: 'await calls.waitAtMost(lease.end(), CLEANUP_LIMITS); if (isTransient(error))',
+    find: 'await waitAtMost(root.driver, lease.end()); if (isTransient(error))',
     replace: 'if (isTransient(error))',
     detector: { test: 'test/unit/client/coordination/lock.test.ts' },
   },

@@ -109,8 +109,8 @@ export const TRANSACTIONS: readonly Mutant[] = [
     name: 'transact-conflict-reported-as-commit',
     effect: '`transact` reports success although a conflict has discarded its writes.',
     file: TRANSACT,
-    find: 'if (isLast) break;',
-    replace: 'if (isLast) return { result, revision: 0 };',
+    find: 'if (isLast) break; const waits',
+    replace: 'if (isLast) return { result, revision: 0 }; const waits',
     detector: violates('an acknowledged transaction is in the log'),
   },
 ];

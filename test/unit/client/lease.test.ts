@@ -1,12 +1,25 @@
 import { expect, test } from 'vitest';
 
 import { Lease } from '../../../src/client/leases/lease.ts';
+import { nodejsPlatform } from '../../../src/client/nodejs/platform.ts';
+import { Call } from '../../../src/client/requests/call.ts';
+import { EngineDriver } from '../../../src/client/requests/driver.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 
 type Renewal = 'renewed' | QuorateError;
 
 const NO_QUORUM = new QuorateError('NO_QUORUM', 'nobody leads');
 const GONE = new QuorateError('LEASE_NOT_FOUND', 'it is gone');
+const ENGINE = {
+  seeds: ['a:1'],
+  discover: false,
+  clusterId: null,
+  clientName: '',
+  retry: true,
+  sessions: true,
+};
+/** It sends no request. */
+const BASE = Call.root(new EngineDriver(nodejsPlatform, ENGINE), 5_000);
 
 /** A manual clock, and a cluster whose responses come from the test. */
 class Cluster {
@@ -25,6 +38,7 @@ class Cluster {
     return new Lease(
       { id: 5n, ttlMs, sentAt: [askedAt, askedAt] },
       {
+        base: BASE,
         now: () => [this.time, this.time + this.wallAheadMs],
         schedule: (delayMs, run) => {
           const timer = { at: this.time + delayMs, run };

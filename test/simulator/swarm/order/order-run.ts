@@ -4,7 +4,7 @@
  * Meanwhile nodes and clients fail or pause, and leadership is transferred, with and without success.
  */
 import { writePayload } from '../../../../src/client/engine/rules/request-payload.ts';
-import { RequestSender } from '../../../../src/client/requests/request-sender.ts';
+import { Call } from '../../../../src/client/requests/call.ts';
 import { parseWriteId, resolveWrite } from '../../../../src/client/requests/resolve-write.ts';
 import { unwrapWriteResponse } from '../../../../src/client/requests/responses.ts';
 import { encodeChanges } from '../../../../src/kv/access/change-codec.ts';
@@ -50,7 +50,7 @@ const OWN_ERRORS: ReadonlySet<string> = new Set([
 
 interface Client {
   readonly machine: PausingHost;
-  readonly sender: RequestSender;
+  readonly sender: Call;
 }
 
 export class OrderRun extends OperatorScenario {
@@ -128,7 +128,7 @@ export class OrderRun extends OperatorScenario {
     const seeds = discover ? endpoints : [draws.pick(endpoints)];
     const reach = { seeds, discover, sessions: draws.chance(85), sessionTtlMs: 60_000 };
     const driver = simulatedDriver(machine, this, this.random.stream(host), reach);
-    return { machine, sender: new RequestSender(driver, DEFAULT_TIMEOUT_MS) };
+    return { machine, sender: Call.root(driver, DEFAULT_TIMEOUT_MS) };
   }
 
   async #injectFault(clients: readonly Client[]): Promise<void> {
@@ -193,7 +193,7 @@ export class OrderRun extends OperatorScenario {
     const timeout = !this.#isHealthy && draws.chance(10) ? { timeoutMs: draws.pick([2, 20, 300]) } : {};
     this.note(() => `${machine.host} starts write ${write.id}: ${operation.type} of ${names.join(', ')}`);
     try {
-      const response = await sender.write({ ...timeout, signal: abort.signal }, operation);
+      const response = await sender.with({ ...timeout, signal: abort.signal }).write(operation);
       this.#invariants.onSucceeded(write, unwrapWriteResponse(operation.type, response).revision);
     } catch (error) {
       if (!QuorateError.is(error)) throw error;
@@ -208,7 +208,7 @@ export class OrderRun extends OperatorScenario {
 
   async #resolve({ sender }: Client, write: Write, failure: QuorateError): Promise<void> {
     try {
-      const { outcome } = await resolveWrite(sender.driver, parseWriteId(failure), sender.limits({}));
+      const { outcome } = await resolveWrite(sender, parseWriteId(failure));
       this.#count(`ordered writes resolved as ${outcome}`);
       this.#invariants.onResolved(write, outcome);
     } catch (error) {

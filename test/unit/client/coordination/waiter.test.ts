@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 
-import { WaitDeadline } from '../../../../src/client/coordination/wait-deadline.ts';
+import { Waiter } from '../../../../src/client/coordination/waiter.ts';
 import { QuorateError } from '../../../../src/client/index.ts';
+import { Call } from '../../../../src/client/requests/call.ts';
 import { EngineDriver } from '../../../../src/client/requests/driver.ts';
-import { RequestSender } from '../../../../src/client/requests/request-sender.ts';
 
 test('an overload error that arrives late does not extend the waiting time of the caller', async () => {
   let now = 0;
@@ -22,8 +22,8 @@ test('an overload error that arrives late does not extend the waiting time of th
   };
   const options = { seeds: ['a:1'], discover: false, clusterId: null, clientName: 'test' };
   const driver = new EngineDriver(platform, { ...options, retry: true, sessions: true });
-  const patience = new WaitDeadline(new RequestSender(driver, 5_000), '~lock/jobs#', { timeoutMs: 300 });
-  const rejected = patience.retry(async () => {
+  const waiter = new Waiter(Call.root(driver, 5_000).waiting({ timeoutMs: 300 }), '~lock/jobs#');
+  const rejected = waiter.retry(async () => {
     now = 250;
     throw new QuorateError('OVERLOADED', 'busy', { details: { retryAfterMs: 100 } });
   });

@@ -1,16 +1,15 @@
-/** The deadline and abort signal of a call that waits for other clients, such as `db.lock`. */
-import { MAX_TIMER_MS } from '../../base/clock.ts';
-import { QuorateError, timeoutWithoutEffect } from '../../wire/errors.ts';
+/** The retries and watches of a call that waits for other clients, such as `db.lock`. */
+
+import { QuorateError } from '../../wire/errors.ts';
 import { describeWaitQueue, parseWaitQueue, type WaitQueueKind } from '../../wire/keys/wait-queue-keys.ts';
-import { RESTARTS_ON_PROGRESS, type TimeoutAndSignal } from '../arguments/checked-options.ts';
 import { keyText } from '../arguments/keys.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import { type Range, toKeyRange } from '../arguments/ranges.ts';
 import { isTransient, retryDelayMs } from '../engine/rules/retry-policy.ts';
 import { WATCH_PROGRESS_INTERVAL_MS } from '../engine/rules/timeouts-and-limits.ts';
 import type { Lease } from '../leases/lease.ts';
-import { type RequestSender } from '../requests/request-sender.ts';
-import { untraced } from '../requests/untraced.ts';
+import type { Call } from '../requests/call.ts';
+import { pause } from '../requests/waits.ts';
 
 /** Options of calls that wait for other clients, such as `lock` and `campaign`. */
 export interface WaitOptions extends CallOptions {
@@ -54,36 +53,29 @@ const NOT_IN_TIME: Readonly<Record<WaitQueueKind, string>> = {
   queue: 'had no job',
 };
 
-export class WaitDeadline {
-  readonly #calls: RequestSender;
-  readonly #waitQueue: string;
-  readonly #limits: TimeoutAndSignal;
-  readonly #leftMs: () => number;
+export class Waiter {
+  /**
+   * The call for the next request. If it has the client's timeout, each request gets all of that until the
+   * first failure. Retries share what is left, so that they end.
+   */
+  call: Call;
+  readonly #started: Call;
   /** Number of transient failures since the last response. The backoff grows with it. */
   #failures = 0;
-  /** Whether each request gets the client's whole timeout. Retries share what is left, so that they end. */
-  #isPerRequest: boolean;
 
-  /**
-   * `waitQueue` is the key prefix of the lock or other resource to wait for. It is used only in error
-   * messages.
-   */
-  constructor(calls: RequestSender, waitQueue: string, options: WaitOptions) {
-    this.#calls = calls;
-    this.#waitQueue = waitQueue;
-    const { timeoutMs = Infinity, signal } = options;
-    // Validates the signal.
-    calls.limits({ signal });
-    this.#limits = untraced(timeoutMs === Infinity ? { timeoutMs, signal } : calls.limits(options));
-    this.#leftMs = calls.driver.countDown(this.#limits);
-    this.#isPerRequest = RESTARTS_ON_PROGRESS in this.#limits;
+  /** `waitQueue` is the key prefix of the lock or other resource to wait for. It appears in the timeout error. */
+  constructor(call: Call, waitQueue: string) {
+    this.#started = call.start(
+      () => `${describeWaitQueue(waitQueue)} ${NOT_IN_TIME[parseWaitQueue(waitQueue)?.kind ?? 'lock']}`,
+    );
+    this.call = call.restartsOnProgress ? call : this.#started;
   }
 
   /**
    * Runs a request, and retries it after each transient failure that has changed nothing. Without the
    * retries, a client that waits for a lock would lose its position among the waiting clients.
    */
-  async retry<T>(send: (limits: TimeoutAndSignal) => Promise<T>): Promise<T> {
+  async retry<T>(send: (call: Call) => Promise<T>): Promise<T> {
     return await this.#sendUntilResponse(send, ({ outcome }) => outcome === 'not-applied');
   }
 
@@ -91,17 +83,17 @@ export class WaitDeadline {
    * Like `retry`, for a request that is harmless to apply twice: it is also retried if its outcome is
    * unknown.
    */
-  async repeat<T>(send: (limits: TimeoutAndSignal) => Promise<T>): Promise<T> {
+  async repeat<T>(send: (call: Call) => Promise<T>): Promise<T> {
     return await this.#sendUntilResponse(send, () => true);
   }
 
   async #sendUntilResponse<T>(
-    send: (limits: TimeoutAndSignal) => Promise<T>,
+    send: (call: Call) => Promise<T>,
     isSafe: (error: QuorateError) => boolean,
   ): Promise<T> {
     for (;;) {
       try {
-        const response = await send(this.limits());
+        const response = await send(this.call);
         this.#failures = 0;
         return response;
       } catch (error) {
@@ -116,13 +108,13 @@ export class WaitDeadline {
    * failed.
    */
   async backOff(error: QuorateError): Promise<void> {
-    const { driver } = this.#calls;
+    const { driver, signal, leftMs } = this.#started;
     const pauseMs = (error.details.retryAfterMs ?? 0) + retryDelayMs(this.#failures, () => driver.random());
     this.#failures += 1;
-    this.#isPerRequest = false;
-    const leftMs = this.#leftMs();
-    if (leftMs > 0) await this.#calls.pause(pauseMs, { ...this.#limits, timeoutMs: leftMs });
-    if (pauseMs >= leftMs || this.#leftMs() <= 0) throw error;
+    this.call = this.#started;
+
+    if (leftMs > 0) await pause(driver, Math.min(pauseMs, leftMs), signal);
+    if (pauseMs >= leftMs || this.#started.leftMs <= 0) throw error;
   }
 
   /**
@@ -130,24 +122,14 @@ export class WaitDeadline {
    * revoke it.
    */
   async revoke(lease: Lease): Promise<void> {
-    this.#isPerRequest = false;
+    this.call = this.#started;
     try {
-      await this.repeat((limits) => lease.revoke(limits));
+      await this.repeat((call) => lease.revokeIn(call));
     } catch (error) {
       if (!QuorateError.is(error) || !['LEASE_NOT_FOUND', 'PERMISSION_DENIED'].includes(error.code)) {
         throw error;
       }
     }
-  }
-
-  /** Returns the remaining timeout and the signal for the next request. Throws TIMEOUT after the deadline. */
-  limits(): TimeoutAndSignal {
-    if (this.#isPerRequest) return this.#limits;
-    const leftMs = this.#leftMs();
-    if (leftMs > 0) return { ...this.#limits, timeoutMs: Math.min(leftMs, MAX_TIMER_MS) };
-    const missed = NOT_IN_TIME[parseWaitQueue(this.#waitQueue)?.kind ?? 'lock'];
-    const message = `${describeWaitQueue(this.#waitQueue)} ${missed} within ${this.#limits.timeoutMs} ms`;
-    throw timeoutWithoutEffect(message);
   }
 
   /**
@@ -157,9 +139,10 @@ export class WaitDeadline {
    */
   async waitForDeletions({ range, revision, until }: AwaitedDeletions, lost: AbortSignal): Promise<void> {
     lost.throwIfAborted();
-    const { timeoutMs, signal } = this.limits();
+    const timeoutMs = this.call.nextTimeoutMs();
+    const { driver, signal } = this.call;
     if (signal?.aborted === true) return;
-    const { driver } = this.#calls;
+
     const terms = { ...DELETIONS, range: toKeyRange(range, undefined), from: revision + 1 };
     const undo: (() => void)[] = [];
     try {
