@@ -30,7 +30,7 @@ test('every response to clients of etcd is possible while leaders fail, and a wa
   const responses = (): number => history().filter(({ outcome }) => outcome.type === 'ok').length;
   const moreResponses = async (): Promise<void> => {
     const enough = responses() + RESPONSES;
-    await waitFor('more answers', () => (responses() >= enough ? true : undefined));
+    await waitFor('more responses', () => (responses() >= enough ? true : undefined));
   };
   using followed = new FollowedRange('etcd/', () => nodeFor(cluster, 0));
   const end = new AbortController();

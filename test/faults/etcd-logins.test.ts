@@ -42,14 +42,14 @@ test('leases, locks and watches with a login outlast auth enable, restarts and t
   expect(held).toHaveLength(6);
 
   await access(cluster, 'disable --anonymous');
-  const strangers = await startClients(cluster, '');
+  const unauthenticated = await startClients(cluster, '');
   await root.auth.authEnable();
   await root.put('/quiet').value('first');
   const ended = [
     'ready',
     expect.stringMatching(/^ended .*etcdserver: (?:invalid auth token|user name is empty)$/u),
   ];
-  await expect.poll(() => strangers, PATIENCE).toEqual([ended, ended, ended]);
+  await expect.poll(() => unauthenticated, PATIENCE).toEqual([ended, ended, ended]);
 
   await outliveLease(root);
   for (const node of cluster.nodes) {
@@ -62,7 +62,7 @@ test('leases, locks and watches with a login outlast auth enable, restarts and t
   const complete = ['ready', 'event first', 'event second'];
   await expect.poll(() => users, PATIENCE).toEqual([complete, complete, complete]);
   expect((await root.getAll().prefix('/l').exec()).kvs).toEqual(held);
-  expect(strangers).toEqual([ended, ended, ended]);
+  expect(unauthenticated).toEqual([ended, ended, ended]);
 });
 
 async function access({ endpoints, backend }: Cluster, command: string, input = ''): Promise<void> {

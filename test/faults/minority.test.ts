@@ -108,5 +108,5 @@ async function rejection(
     if (!QuorateError.is(error)) throw error;
     return { error, elapsedMs: performance.now() - startedAt };
   }
-  throw new Error('a minority decided');
+  throw new Error('a request to the minority succeeded');
 }

@@ -51,7 +51,7 @@ test('a leader that resumes after its replacement returns no stale read and ackn
     }
   });
   report(
-    `of ${REQUESTS} reads ${answered.length} answered, all new; of ${REQUESTS} writes ${acknowledged.length} ` +
+    `of ${REQUESTS} reads ${answered.length} succeeded, none stale; of ${REQUESTS} writes ${acknowledged.length} ` +
       `acknowledged by term ${term} or later, ${rejected.length} rejected, the rest unknown`,
   );
   for (const key of acknowledged) expect(valueIn(await direct.read(get(key)))).toBe('x');

@@ -55,13 +55,17 @@ async function killedOnce(what: string, reached: (dir: string) => boolean | Prom
   });
   const said: string[] = [];
   createInterface({ input: script.stdout }).on('line', (line) => said.push(line));
-  const dir = await waitFor('its disks', () => /disks in (\S+)$/u.exec(said.join('\n'))?.[1], 60_000);
+  const dir = await waitFor(
+    'the script mounts its disks',
+    () => /disks in (\S+)$/u.exec(said.join('\n'))?.[1],
+    60_000,
+  );
   await waitFor(what, async () => (await reached(dir)) || undefined, 30_000);
   script.kill('SIGKILL');
   await once(script, 'exit');
-  await waitFor('the end of what it ran', async () => (await commandsWith(dir)).length === 0 || undefined);
-  await waitFor('the end of the files', () => !existsSync(dir) || undefined);
-  await waitFor('the end of the disks', () => devicesWith(dir) === '' || undefined);
+  await waitFor('its children exit', async () => (await commandsWith(dir)).length === 0 || undefined);
+  await waitFor('its files are deleted', () => !existsSync(dir) || undefined);
+  await waitFor('its disks are detached', () => devicesWith(dir) === '' || undefined);
 }
 
 async function play(plan: Plan): Promise<readonly Verdict[]> {

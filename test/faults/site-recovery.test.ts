@@ -38,7 +38,7 @@ async function fill(db: Database): Promise<void> {
   await Promise.all(Array.from({ length: LOADERS }, load));
 }
 
-/** Returns a client in zone a, whose connections no cut affects. */
+/** Returns a client in zone a, whose connections no partition affects. */
 async function connectInside(nodes: readonly LocalNode[]): Promise<Database> {
   return await connect(endpointsOf(nodes.map(({ addresses }) => addresses)), { discover: false });
 }
@@ -173,7 +173,7 @@ async function killAt(step: RecoveryStep['step'], survivors: readonly LocalNode[
 
 async function relaunch(node: LocalNode): Promise<void> {
   node.launch();
-  await waitFor(`${node.id} answers`, () => node.status());
+  await waitFor(`${node.id} responds`, () => node.status());
 }
 
 test.for(['without a kill', 'with a kill at each step'])(

@@ -17,7 +17,7 @@ import { startZones } from '../support/zones.ts';
 const SLOW = { timeout: 180_000 };
 const NOT_NEEDED = { code: 4, err: expect.stringContaining('the cluster does not need recovery') };
 
-/** Runs a command at the nodes' own addresses, which no cut affects. */
+/** Runs a command at the nodes' own addresses, which no partition affects. */
 function run(nodes: readonly LocalNode[], ...args: readonly string[]): Promise<CommandResult> {
   return quorate([...args, '--endpoints', endpointsOf(nodes.map(({ addresses }) => addresses))]);
 }

@@ -64,7 +64,7 @@ export function tableOf(report: SoakReport): string {
   return [
     `${report.scenarios} scenarios (${inWords(report.ofNodes)})`,
     `${report.clusterMinutes.toFixed(1)} cluster-minutes with faults, ${report.nodeMinutes.toFixed(1)} node-minutes`,
-    `${report.operations} operations: ${report.answered} answered, ${report.rejected} rejected, ${report.unknown} unknown`,
+    `${report.operations} operations: ${report.answered} succeeded, ${report.rejected} rejected, ${report.unknown} unknown`,
     `${report.leaderChanges} leader changes; served ${report.servedAfterHealMs} ms after a heal at worst; this machine was ${report.machineLateMs} ms late at worst`,
     `  ${'fault'.padEnd(36)}   made  shown`,
     ...faults,

@@ -116,7 +116,7 @@ export function missesOf(
 ): string[] {
   return [
     ...(elections > 0 && !fillsStore ? [`the leader changed: ${elections} new terms`] : []),
-    ...(turnMs > MAX_TURN_MS ? [`a turn of the event loop took ${turnMs} ms of processor time`] : []),
+    ...(turnMs > MAX_TURN_MS ? [`a turn of the event loop took ${turnMs} ms of CPU time`] : []),
     ...(share < MIN_SHARE && !fillsStore
       ? [`honest clients kept ${Math.round(100 * share)} % of their throughput`]
       : []),

@@ -1,7 +1,7 @@
 /**
  * Loaded into a node with `NODE_OPTIONS=--import …/loop-probe.mjs`. Writes the long turns of the node's event
  * loop to a file in the directory `QUORATE_LOOP_PROBE`: a line for each, with the time at its end
- * (milliseconds since 1970) and its milliseconds of processor time. Elapsed time would also depend on other
+ * (milliseconds since 1970) and its milliseconds of CPU time. Elapsed time would also depend on other
  * processes.
  */
 import { appendFileSync, readFileSync } from 'node:fs';
@@ -22,7 +22,7 @@ if (dir !== undefined && process.platform === 'linux') {
   }, LOOK_EVERY_MS).unref();
 }
 
-/** Processor time of the thread that runs JavaScript. It is the first field of schedstat, in nanoseconds. */
+/** CPU time of the thread that runs JavaScript. It is the first field of schedstat, in nanoseconds. */
 function mainThreadMs() {
   const [running = ''] = readFileSync(`/proc/self/task/${process.pid}/schedstat`, 'utf8').split(' ');
   return Number(running) / 1e6;

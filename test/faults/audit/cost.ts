@@ -40,7 +40,7 @@ export async function costOfWatches(cluster: Cluster): Promise<readonly Cost[]> 
       using crowd = count === 0 ? null : await WatcherPool.start(leader.client, plan);
       rates[kind]?.push(await writesPerSecond(db, isWritten));
       const ended = (await crowd?.takeReport())?.ended ?? [];
-      if (ended.length > 0) throw new Error(`watches were given up meanwhile: ${ended[0]}`);
+      if (ended.length > 0) throw new Error(`watches failed during the measurement: ${ended[0]}`);
     }
   }
   const without = median(rates[0] ?? []);

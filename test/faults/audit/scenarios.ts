@@ -63,8 +63,8 @@ export async function servingNodesFail(cluster: Cluster, rounds: number): Promis
  */
 export async function farBehind(cluster: Cluster, mib: number): Promise<Outcome> {
   const db = await cluster.connect();
-  const late = new RecordingWatcher(db, 'who was late', { prefix: '', from: 2, previous: true });
-  const beside = new RecordingWatcher(db, 'who was beside', { prefix: '', from: 2 });
+  const late = new RecordingWatcher(db, 'lagging watch', { prefix: '', from: 2, previous: true });
+  const beside = new RecordingWatcher(db, 'up-to-date watch', { prefix: '', from: 2 });
   const writers = new Writers(db, { lanes: LANES, valueBytes: LARGE_BYTES });
   late.pause();
   await written(writers, mib);
@@ -80,26 +80,26 @@ export async function farBehind(cluster: Cluster, mib: number): Promise<Outcome>
   // Trimmed history is removed in the background, and a watch that is behind only notices when it continues.
   await written(writers, 1);
   late.goOn();
-  await waitFor('the late one to begin anew', () => untilTrue(late.restarts > 0), WAIT_TIMEOUT_MS);
+  await waitFor('the lagging watch to restart', () => untilTrue(late.restarts > 0), WAIT_TIMEOUT_MS);
   return await verifyWatches([late, beside], writers, { 'MiB behind': mib, 'caught up in, ms': caughtUpMs });
 }
 
 /** A client knows only one node. That node is paused until it needs a snapshot from the others. */
 export async function snapshotInstalled(cluster: Cluster): Promise<Outcome> {
   const [node] = await cluster.followers();
-  if (node === undefined) throw new Error('there are followers');
+  if (node === undefined) throw new Error('the cluster has no follower');
   const db = await cluster.connect();
   const own = await cluster.connect({ discover: false, only: [node] });
   const watches = [
     ...followers(db, 2),
-    new RecordingWatcher(own, `who knows ${node.id} alone`, { prefix: '', from: 2 }),
+    new RecordingWatcher(own, `watch pinned to ${node.id}`, { prefix: '', from: 2 }),
   ];
   const writers = new Writers(db, { lanes: LANES, valueBytes: 1_024 });
   await waitFor('the first writes', () => untilTrue(writers.count > 20));
   const leader = await cluster.leader();
   node.pause();
   // Data that was sent before still reaches the node when it resumes.
-  const sentIndex = await waitFor('the leader to give it up', async () => {
+  const sentIndex = await waitFor('the leader to disconnect the paused node', async () => {
     const { members, lastIndex } = await leader.status();
     return members.some(({ id, linked }) => id === node.id && !linked) ? lastIndex : undefined;
   });
@@ -124,11 +124,11 @@ export async function manyWatches(
   watchesEach: number,
 ): Promise<Outcome> {
   const [node] = await cluster.followers();
-  if (node === undefined) throw new Error('there are followers');
+  if (node === undefined) throw new Error('the cluster has no follower');
   const db = await cluster.connect({ discover: false, only: [node] });
   const before = await residentBytes(node.pid);
   const from = (await db.put('first', '')).revision + 1;
-  const beside = new RecordingWatcher(db, 'who watches all', { prefix: '', from });
+  const beside = new RecordingWatcher(db, 'watch of all keys', { prefix: '', from });
   using crowd = await WatcherPool.start(node.client, { connections, watchesEach, from });
   const grownMib = ((await residentBytes(node.pid)) - before) / MIB;
   const told = new Map<string, number>();
@@ -191,7 +191,7 @@ async function serving(cluster: Cluster, watches: readonly RecordingWatcher[]): 
   await waitFor('nodes for all watches', () => untilTrue(watches.every(({ node }) => node !== null)));
   const served = watches.map(({ node }) => node);
   const found = cluster.nodes.find(({ id, alive, paused }) => alive && !paused && served.includes(id));
-  if (found === undefined) throw new Error(`nobody serves a watch: ${served.join()}`);
+  if (found === undefined) throw new Error(`no running node serves a watch: ${served.join()}`);
   return found;
 }
 

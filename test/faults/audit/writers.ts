@@ -55,7 +55,7 @@ export class Writers {
     for (const [place, { revision }] of made.entries()) {
       const before = made[place - 1]?.revision ?? revision - 1;
       if (revision !== before + 1) {
-        throw new Error(`nobody knows of a revision between ${before} and ${revision}`);
+        throw new Error(`no writer recorded the revisions between ${before} and ${revision}`);
       }
     }
     return made;

@@ -7,7 +7,7 @@ import { COMPILER, DISK_TOOLS, howToInstall, provide } from '../../support/engin
 export class PowerCutsUnsupported extends Error {
   /** `why` consists of whole sentences. */
   constructor(why: string) {
-    super(`The power cannot be cut here. ${why}`);
+    super(`Power loss cannot be simulated here. ${why}`);
     this.name = 'PowerCutsUnsupported';
   }
 }

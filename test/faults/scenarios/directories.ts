@@ -124,7 +124,9 @@ export const olderCopy: Scenario = {
         await rename(copy, dataDir);
       },
     });
-    await waitFor('somebody notices', () => (says(node, 'is an older copy') ? true : undefined));
+    await waitFor('the follower logs that its data is an older copy', () =>
+      says(node, 'is an older copy') ? true : undefined,
+    );
   },
 };
 
@@ -199,7 +201,7 @@ async function corruptAndRestart(
   await node.start();
   context.measureMs('the node served again after', context.now - startedMs, { atMost: BACK_WITHIN_MS });
   context.measureMs('longest time without a write', context.gapSince(sinceMs), { atMost: E_MS });
-  if (sentence !== undefined) context.prove(`it said: ${sentence}`, () => says(node, sentence));
+  if (sentence !== undefined) context.prove(`the node logged: ${sentence}`, () => says(node, sentence));
 }
 
 /** Returns a follower that has two snapshots and takes more. */

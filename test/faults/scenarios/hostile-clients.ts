@@ -21,7 +21,7 @@ const APART_MS = 50;
 export const overload: Scenario = {
   row: 59,
   name: 'a client puts keys and values of 2 MiB, above the size limits',
-  guarantee: 'these fail with KEY_TOO_LARGE or VALUE_TOO_LARGE; other writes stall for at most 600 ms',
+  guarantee: 'these puts fail with KEY_TOO_LARGE or VALUE_TOO_LARGE; other writes stall for at most 600 ms',
   nodes: 3,
   needs: [],
   minOperations: 60,
@@ -34,7 +34,7 @@ export const overload: Scenario = {
       rejections.push(await codeOf(db.put('k'.repeat(2 * MIB), 'x')));
       await context.sleep(200);
     }
-    context.prove('both limits were met', () =>
+    context.prove('every oversized key and value was rejected', () =>
       ['VALUE_TOO_LARGE', 'KEY_TOO_LARGE'].every(
         (code) => rejections.filter((each) => each === code).length === ROUNDS,
       ),
@@ -71,9 +71,9 @@ export const malformedInput: Scenario = {
     }
     const ended = await Promise.all(attacks);
     const rejected = ended.filter(Boolean).length;
-    context.prove('every attack was ended', () => rejected === attacks.length);
-    context.prove('nobody was started again', (before, after) => starts(before) === starts(after));
-    context.measure('MiB grown', ((await residentBytes(pid)) - bytesBefore) / MIB, {
+    context.prove('every malformed connection was rejected or closed', () => rejected === attacks.length);
+    context.prove('no node restarted', (before, after) => starts(before) === starts(after));
+    context.measure('memory growth in MiB', ((await residentBytes(pid)) - bytesBefore) / MIB, {
       atMost: MAX_GROWTH_BYTES / MIB,
     });
     // The attacker runs in this process, and so do the proxies between the nodes. So an election does not
@@ -111,9 +111,13 @@ export const combinedFaults: Scenario = {
     await context.sleep(800);
     const sinceMs = context.now;
     await cluster.heal();
-    context.measureMs('every node served after the repair in', await context.timeToServiceOnAll(sinceMs), {
-      atMost: 30_000,
-    });
+    context.measureMs(
+      'time from healing until every node serves',
+      await context.timeToServiceOnAll(sinceMs),
+      {
+        atMost: 30_000,
+      },
+    );
     await context.sleep(1_000);
   },
 };

@@ -168,7 +168,7 @@ export class LeaseAudit {
       }
       await this.#context.sleep(LOOK_EVERY_MS);
     }
-    this.#context.addViolation(`lease ${held.id} of ${held.ttlMs} ms did not end`);
+    this.#context.addViolation(`lease ${held.id} of ${held.ttlMs} ms did not expire`);
   }
 
   #ended(held: Held): void {
@@ -187,7 +187,7 @@ export class LeaseAudit {
   #isGone({ id, ttlMs, livesUntilMs }: Held, how: string): void {
     const earlyMs = livesUntilMs - this.#context.now;
     if (earlyMs > 0) {
-      this.#context.addViolation(`${how}: lease ${id} of ${ttlMs} ms ended ${Math.ceil(earlyMs)} ms early`);
+      this.#context.addViolation(`${how}: lease ${id} of ${ttlMs} ms expired ${Math.ceil(earlyMs)} ms early`);
     }
   }
 }

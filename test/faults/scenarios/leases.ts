@@ -1,4 +1,4 @@
-/** Rows about leases, which must end neither early nor late when leaders fail or clocks are wrong. */
+/** Rows about leases, which must expire neither early nor late when leaders fail or clocks are wrong. */
 import type { FaultNode } from '../../support/faults/faultable-cluster.ts';
 import { LeaseAudit, MAX_LATENESS_MS, putWith } from './lease-audit.ts';
 import type { Scenario } from './scenario.ts';
@@ -9,7 +9,7 @@ const HOUR_MS = 3_600_000;
 const TTL_MS = 1_500;
 const KILLS = 3;
 const TOGETHER = 8;
-/** The leader is killed this long before the leases end. */
+/** The leader is killed this long before the leases expire. */
 const EPSILON_MS = 150;
 /** The clock runs at two thirds of its speed, so a lease lasts one and a half times as long. */
 const SLOWER_PERCENT = -33;
@@ -20,12 +20,13 @@ const DRIFT_MS = 6_000;
  * each of up to 25 clients, and 2 s for the reconnect of the client that uses only the restarted node.
  */
 const GRACE_DELAY_MS = 25 * 60 + 2_000;
-const EXPIRY_GUARANTEE = `leases expire on time, with ${GRACE_DELAY_MS} ms extra for the grace period`;
+const EXPIRY_GUARANTEE = `no lease expires early, or more than ${MAX_LATENESS_MS + GRACE_DELAY_MS} ms late`;
 
 export const clockDrifts: Scenario = {
   row: 27,
-  name: 'clock drift, including monotonic clocks: the leader runs 33 % slow, then a follower 50 % fast',
-  guarantee: 'leases expire on time, with half their TTL extra under the slow leader; no leader change',
+  name: "clock drift: the leader's clocks run 33 % slow; later, a follower's clocks run 50 % fast",
+  guarantee:
+    'the slow leader may stretch a lease to 1.5 times its TTL; otherwise leases expire on time; no leader change',
   nodes: 3,
   needs: ['clockDrift'],
   minOperations: 100,
@@ -47,8 +48,8 @@ export const clockDrifts: Scenario = {
 
 export const leasesAcrossFailover: Scenario = {
   row: 29,
-  name: `the leader is killed ${EPSILON_MS} ms before ${TOGETHER} leases expire, ${KILLS} times`,
-  guarantee: `${EXPIRY_GUARANTEE}; a lease with keep-alives survives`,
+  name: `in each of ${KILLS} rounds, the leader is killed ${EPSILON_MS} ms before ${TOGETHER} leases are due to expire, and is then restarted`,
+  guarantee: `${EXPIRY_GUARANTEE}; another lease, which its client keeps alive, survives`,
   nodes: 3,
   needs: ['kill9', 'restart'],
   minOperations: 100,
@@ -83,8 +84,8 @@ export const leasesAcrossFailover: Scenario = {
 export const leasesUnderAll: Scenario = {
   row: 64,
   // Guarantees: LEASE-1
-  name: 'successive leaders are killed, paused for 1500 ms, or have their wall clock jump an hour',
-  guarantee: `${EXPIRY_GUARANTEE} and 1200 ms per additional failover`,
+  name: 'three faults in turn hit whichever node leads: a kill and restart, a pause, and a one-hour wall clock jump; the sequence runs twice',
+  guarantee: `${EXPIRY_GUARANTEE}; for a lease that spans several failovers, each one after the first adds 1200 ms to that limit`,
   nodes: 3,
   needs: ['kill9', 'restart', 'pause', 'resume', 'clockJump'],
   minOperations: 200,
@@ -134,7 +135,7 @@ const KEY_EVERY = 10;
 export const leasesTogether: Scenario = {
   row: 65,
   name: `${CROWD} leases, a tenth of them with a key, expire at once`,
-  guarantee: 'all are revoked within 2200 ms; writes stall for at most 600 ms',
+  guarantee: 'all these leases are revoked within 2200 ms; writes stall for at most 600 ms',
   nodes: 3,
   needs: [],
   minOperations: 100,
@@ -161,14 +162,14 @@ export const leasesTogether: Scenario = {
     };
     await Promise.all(Array.from({ length: PUTTING_LANES }, putting));
     const grantedMs = context.now;
-    context.prove('all were granted before the first could end', () => grantedMs < endMs);
-    context.require('keys before', await keysOfCrowd(db), { atLeast: CROWD / KEY_EVERY });
+    context.prove('all leases were granted before the first was due', () => grantedMs < endMs);
+    context.require('keys before the expiry', await keysOfCrowd(db), { atLeast: CROWD / KEY_EVERY });
     const sinceMs = endMs - 100;
     await context.sleep(endMs - context.now);
     while (await someLease(db)) await context.sleep(20);
     context.measureMs('all leases expired after', context.now - endMs, { atMost: MAX_LATENESS_MS });
     context.measureMs('longest time without a write', context.gapSince(sinceMs), { atMost: E_MS });
-    context.require('keys after', await keysOfCrowd(db), { atMost: 0 });
+    context.require('keys after the expiry', await keysOfCrowd(db), { atMost: 0 });
   },
 };
 

@@ -52,7 +52,7 @@ export const lossy: Scenario = {
     context.measure('leader changes', context.trace.termsLedAfter(sinceMs), { atMost: 1 });
     await context.cluster.heal();
     context.measureMs(
-      'every node served after the repair in',
+      'time from healing until every node serves',
       await context.timeToServiceOnAll(context.now),
       {
         atMost: 2 * E_MS,
@@ -74,7 +74,7 @@ export const slow: Scenario = {
     await context.sleep(SECOND_MS);
     const sinceMs = context.now;
     await context.sleep(3 * SECOND_MS);
-    context.measureMs('median write', context.medianWriteMs(sinceMs), { atMost: 1_000 });
+    context.measureMs('median write latency', context.medianWriteMs(sinceMs), { atMost: 1_000 });
     context.measure('leader changes once settled', context.trace.termsLedAfter(sinceMs), { atMost: 0 });
   },
 };
@@ -94,7 +94,7 @@ export const narrow: Scenario = {
     context.proveSlowed();
     await context.sleep(3 * SECOND_MS);
     context.measure('leader changes', context.trace.termsLedAfter(sinceMs), { atMost: 0 });
-    context.measureMs('median write', context.medianWriteMs(sinceMs), { atMost: 250 });
+    context.measureMs('median write latency', context.medianWriteMs(sinceMs), { atMost: 250 });
   },
 };
 
@@ -119,7 +119,7 @@ export const late: Scenario = {
       await context.sleep(SILENCE_MS - 200);
     }
     context.measureMs(
-      'every node served after the repair in',
+      'time from healing until every node serves',
       await context.timeToServiceOnAll(context.now),
       {
         atMost: 2 * E_MS,
@@ -145,9 +145,9 @@ export const cutMidFrame: Scenario = {
       await context.sleep(250);
       await context.cluster.cut(broken);
     }
-    context.prove(`${CUTS} connections were cut`, (before, after) => cuts(after) - cuts(before) >= CUTS);
+    context.prove(`${CUTS} connections were reset`, (before, after) => cuts(after) - cuts(before) >= CUTS);
     await context.cluster.heal();
-    context.measureMs('linked again after', await context.untilLinked(leader, follower, true), {
+    context.measureMs('time until the nodes reconnect', await context.untilLinked(leader, follower, true), {
       atMost: E_MS,
     });
     await context.sleep(500);
@@ -157,7 +157,7 @@ export const cutMidFrame: Scenario = {
 export const halfOpen: Scenario = {
   row: 25,
   name: 'a half-open connection between the leader and a follower silently drops all data',
-  guarantee: `the leader closes it within ${SILENCE_MS} ms; they reconnect within 600 ms after the link heals`,
+  guarantee: `the leader closes the connection within ${SILENCE_MS} ms; the nodes reconnect within 600 ms after the link heals`,
   nodes: 3,
   needs: ['halfOpen'],
   minOperations: 60,
@@ -175,7 +175,7 @@ export const halfOpen: Scenario = {
     );
     await context.sleep(SECOND_MS);
     await context.cluster.heal();
-    context.measureMs('linked again after', await context.untilLinked(leader, follower, true), {
+    context.measureMs('time until the nodes reconnect', await context.untilLinked(leader, follower, true), {
       atMost: E_MS,
     });
     await context.sleep(500);
@@ -193,7 +193,7 @@ function linksAmong(nodes: readonly FaultNode[]): readonly Link[] {
 async function throughput(context: ScenarioContext): Promise<number> {
   const fromMs = context.now;
   await context.sleep(LOSSY_SECONDS * SECOND_MS);
-  return context.answeredWithin(fromMs, context.now) / LOSSY_SECONDS;
+  return context.completedWithin(fromMs, context.now) / LOSSY_SECONDS;
 }
 
 function cuts(proof: { readonly links: readonly { readonly cuts: number }[] }): number {

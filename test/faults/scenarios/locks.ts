@@ -33,7 +33,7 @@ export const holderPaused: Scenario = {
     await using first = await Holder.start(context);
     const stale = await first.lock();
     const wrote = await first.write(stale, 'first');
-    context.prove('the first one wrote', () => wrote === null);
+    context.prove('the first holder wrote', () => wrote === null);
 
     first.pause();
     const pausedMs = context.now;
@@ -51,7 +51,7 @@ export const holderPaused: Scenario = {
     first.resume();
     const rejection = await first.write(stale, 'stale');
     if (rejection !== 'FENCED') {
-      context.addViolation(`a stale token was answered with ${rejection ?? 'a write'}`);
+      context.addViolation(`a write with a stale token returned ${rejection ?? 'success'}`);
     }
     const entry = await db.get(GUARDED);
     if (entry?.text() !== 'second') context.addViolation(`guarded holds ${entry?.text() ?? 'nothing'}`);
@@ -126,7 +126,7 @@ class Holder implements AsyncDisposable {
 
   async #response(): Promise<Readonly<Record<string, unknown>>> {
     const next = await this.#responses.next();
-    if (next.done === true) throw new Error('the holder of the lock ended');
+    if (next.done === true) throw new Error('the lock holder exited');
     return JSON.parse(next.value);
   }
 

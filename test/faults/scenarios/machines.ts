@@ -66,9 +66,9 @@ const MIB = 1_024 * 1_024;
 
 export const disksFill: Scenario = {
   row: 31,
-  name: 'free disk space runs low on the leader, then on all nodes, and is then freed',
+  name: "the leader's disk becomes nearly full; then all disks do; then space is freed",
   guarantee:
-    'leadership first moves to a node with space; then puts fail with NO_SPACE while deletes succeed; puts resume within 10000 ms of freeing space',
+    'the leader transfers leadership to a node with free space. While all disks are nearly full, puts fail with NO_SPACE but deletes succeed. Puts succeed again within 10000 ms after space is freed',
   nodes: 3,
   needs: ['fillDisk'],
   minOperations: 60,
@@ -77,9 +77,13 @@ export const disksFill: Scenario = {
     const { leader, followers } = await context.roles();
     const sinceMs = context.now;
     await context.cluster.fillDisk(leader, 64 * MIB);
-    context.measureMs('another node led after', await context.timeToOtherLeader(sinceMs, leader), {
-      atMost: 4_000,
-    });
+    context.measureMs(
+      'time until a new leader is elected',
+      await context.timeToOtherLeader(sinceMs, leader),
+      {
+        atMost: 4_000,
+      },
+    );
     await context.sleep(500);
     context.measureMs('longest time without a write', context.gapSince(sinceMs), { atMost: E_MS });
 
@@ -91,8 +95,8 @@ export const disksFill: Scenario = {
     const written = context.recorded.filter(
       (each) => each.operation.callMs >= fullMs && isAcknowledgedWrite(each),
     );
-    context.require('puts acknowledged meanwhile', written.filter(isPut).length, { atMost: 0 });
-    context.require('other writes', written.length, { atLeast: 1 });
+    context.require('puts acknowledged while disk space is low', written.filter(isPut).length, { atMost: 0 });
+    context.require('other writes acknowledged while disk space is low', written.length, { atLeast: 1 });
 
     await context.cluster.heal();
     const freedMs = context.now;
@@ -113,7 +117,7 @@ function isPut({ operation }: Recorded): boolean {
 export const syncFails: Scenario = {
   row: 32,
   name: 'fsync fails with EIO on the leader',
-  guarantee: `it exits with code ${EXIT_UNHEALTHY}; writes resume within 1800 ms`,
+  guarantee: `the leader exits with code ${EXIT_UNHEALTHY}; writes resume within 1800 ms`,
   nodes: 3,
   needs: ['failSync', 'restart'],
   minOperations: 60,
@@ -123,7 +127,7 @@ export const syncFails: Scenario = {
     await context.cluster.failSync(leader);
     await context.untilDown(leader);
     context.proveFaults(1);
-    context.prove(`${leader.id} ended with ${EXIT_UNHEALTHY}`, (_, { nodes }) =>
+    context.prove(`${leader.id} exited with code ${EXIT_UNHEALTHY}`, (_, { nodes }) =>
       nodes.some(({ id, exitCode }) => id === leader.id && exitCode === EXIT_UNHEALTHY),
     );
     context.measureMs('writes resumed after', await context.timeToService(sinceMs), { atMost: 3 * E_MS });
@@ -144,9 +148,13 @@ export const syncStalls: Scenario = {
     await context.cluster.stallSync(leader, 3_000);
     context.proveFaults(1);
     // A leader waits three election timeouts for its disk, and then the others need an election.
-    context.measureMs('another node led after', await context.timeToOtherLeader(sinceMs, leader), {
-      atMost: 4 * E_MS,
-    });
+    context.measureMs(
+      'time until a new leader is elected',
+      await context.timeToOtherLeader(sinceMs, leader),
+      {
+        atMost: 4 * E_MS,
+      },
+    );
     context.measureMs('writes resumed after', await context.timeToService(sinceMs), { atMost: 4 * E_MS });
     await context.sleep(3_000);
     await context.cluster.heal();
@@ -224,7 +232,7 @@ export const powerCutAfterFakeSyncs: Scenario = {
     context.proveFaults(nodes.length);
     await Promise.all(nodes.map((node) => cluster.restart(node, { ready: false })));
     const repairing = await waitFor(
-      'all nodes serve, or most of them miss what they acknowledged',
+      'all nodes serve, or a majority has lost acknowledged entries',
       async () => {
         const phases = (await Promise.all(nodes.map((node) => cluster.status(node)))).map(
           ({ phase }) => phase,
@@ -237,6 +245,6 @@ export const powerCutAfterFakeSyncs: Scenario = {
       30_000,
     );
     // If a majority has lost its data, the nodes cannot recover and would wait forever.
-    if (repairing > 0) context.addViolation(`${repairing} nodes miss what they acknowledged`);
+    if (repairing > 0) context.addViolation(`${repairing} nodes have lost acknowledged entries`);
   },
 };

@@ -67,12 +67,16 @@ export const stalledWatcher: Scenario = {
       WAIT_TIMEOUT_MS,
     );
     const { isOpen } = client;
-    context.prove('its connection was kept', () => isOpen);
+    context.prove('the connection of the stalled client stayed open', () => isOpen);
     const after = await Promise.all([memoryOf(context, watched), memoryOf(context, other)]);
-    context.measure('MiB that it did not read', unreadMib());
-    context.measure('MiB grown beyond the other node', after[0] - before[0] - (after[1] - before[1]), {
-      atMost: MAX_KEPT_MIB,
-    });
+    context.measure('unread events in MiB', unreadMib());
+    context.measure(
+      'memory growth in MiB, minus that of another node',
+      after[0] - before[0] - (after[1] - before[1]),
+      {
+        atMost: MAX_KEPT_MIB,
+      },
+    );
 
     const baseline = percentile(deliveryDelaysMs(context, heardAt, baselineMs, stalledMs), 0.99);
     const deaf = percentile(deliveryDelaysMs(context, heardAt, stalledMs, context.now), 0.99);
@@ -102,17 +106,19 @@ export const idleWatchers: Scenario = {
     const sinceMs = context.now;
     await context.sleep(6_000);
     const grownMib = (await memoryOf(context, crowded)) - before;
-    context.measure('KiB a connection', (grownMib * 1_024) / CONNECTIONS, { atMost: MAX_KIB_EACH });
+    context.measure('memory per connection in KiB', (grownMib * 1_024) / CONNECTIONS, {
+      atMost: MAX_KIB_EACH,
+    });
 
     const told = await tellSome(context);
     await context.sleep(1_000);
     const { heard, ended } = await crowd.takeReport();
     const wrong = heard.length === told.size && heard.every(([key, at]) => told.get(key) === at);
     if (!wrong) {
-      context.addViolation(`${told.size} of them were written to, and ${heard.length} have heard something`);
+      context.addViolation(`${told.size} watched keys were written, and ${heard.length} events arrived`);
     }
-    if (ended.length > 0) context.addViolation(`${ended.length} were given up: ${ended[0]}`);
-    context.prove('somebody was told', () => heard.length > 0);
+    if (ended.length > 0) context.addViolation(`${ended.length} watches failed: ${ended[0]}`);
+    context.prove('a watch received an event', () => heard.length > 0);
     context.measureMs('longest time without a write', context.gapSince(sinceMs), { atMost: E_MS });
     context.measure('leader changes', context.trace.termsLedAfter(sinceMs), { atMost: 0 });
   },

@@ -18,7 +18,7 @@ const REJECTED_WITHIN_MS = 5_000;
 export const directoryTwice: Scenario = {
   row: 45,
   name: "a second process starts on a running node's data directory",
-  guarantee: 'it exits with DATA_LOCKED; no leader change',
+  guarantee: 'the second process exits with DATA_LOCKED; no leader change',
   nodes: 3,
   needs: ['kill9'],
   minOperations: 30,
@@ -28,9 +28,13 @@ export const directoryTwice: Scenario = {
     const sinceMs = context.now;
     const second = await cluster.backend.launchBeside(leader, { data: cluster.node(leader.id).dataDir });
     const { code } = await second.exit;
-    context.measureMs('it ended after', context.now - sinceMs, { atMost: REJECTED_WITHIN_MS });
-    context.prove('it said DATA_LOCKED', () => second.log.some((line) => line.includes('DATA_LOCKED')));
-    if (code === 0) context.addViolation('it ended as if all were well');
+    context.measureMs('time until the second process exits', context.now - sinceMs, {
+      atMost: REJECTED_WITHIN_MS,
+    });
+    context.prove('the second process logged DATA_LOCKED', () =>
+      second.log.some((line) => line.includes('DATA_LOCKED')),
+    );
+    if (code === 0) context.addViolation('the second process exited with code 0');
     context.measure('leader changes', context.trace.termsLedAfter(sinceMs), { atMost: 0 });
     await context.sleep(300);
   },
@@ -47,15 +51,17 @@ export const nodeTwice: Scenario = {
     const cluster = processesOf(context);
     // The node with the smallest id connects to the others, so both it and its copy will do that.
     const [original] = cluster.nodes;
-    if (original === undefined) throw new Error('there are nodes');
+    if (original === undefined) throw new Error('the cluster has no nodes');
     const dir = await mkdtemp(path.join(tmpdir(), 'quorate-copy-'));
     try {
       await cluster.stop(original);
       await cp(cluster.node(original.id).dataDir, dir, { recursive: true });
       await cluster.restart(original);
       const copy = await cluster.backend.launchBeside(original, { data: dir });
-      await waitFor('the exit of the copy', () => (copy.alive ? undefined : true));
-      context.prove('it said MEMBER_RUNNING', () => copy.log.some((line) => line.includes('MEMBER_RUNNING')));
+      await waitFor('the clone exits', () => (copy.alive ? undefined : true));
+      context.prove('the clone logged MEMBER_RUNNING', () =>
+        copy.log.some((line) => line.includes('MEMBER_RUNNING')),
+      );
       if (!original.alive) context.addViolation('the original exited');
       await context.timeToService(context.now);
     } finally {
@@ -79,7 +85,9 @@ export const wrongCluster: Scenario = {
     const sinceMs = context.now;
     const extra = await cluster.backend.launchBeside(follower, { cluster: 'another', inPlace: true });
     await waitForLogLine(cluster, [follower], 'WRONG_CLUSTER', extra.log);
-    context.prove('it was rejected', () => extra.log.some((line) => line.includes('WRONG_CLUSTER')));
+    context.prove('the node logged WRONG_CLUSTER', () =>
+      extra.log.some((line) => line.includes('WRONG_CLUSTER')),
+    );
     context.measure('leader changes', context.trace.termsLedAfter(sinceMs), { atMost: 0 });
     if (extra.alive) await extra.kill9();
     await cluster.restart(follower);
@@ -90,7 +98,7 @@ export const wrongCluster: Scenario = {
 export const settingMismatches: Scenario = {
   row: 48,
   name: 'a follower restarts with a different election timeout',
-  guarantee: 'it serves requests, and every node reports the mismatch',
+  guarantee: 'the follower serves requests, and every node reports the mismatched setting',
   nodes: 3,
   needs: ['stop', 'restart'],
   minOperations: 30,
@@ -101,7 +109,7 @@ export const settingMismatches: Scenario = {
     await cluster.stop(follower);
     await cluster.node(follower.id).startWith(['--max-election-timeout-ms', '700']);
     for (const node of cluster.nodes) {
-      await waitFor(`${node.id} names the setting`, async () => {
+      await waitFor(`${node.id} reports the mismatched setting`, async () => {
         const { settingMismatches: named } = await cluster.status(node);
         return named.some((each) => each.includes('maxElectionTimeoutMs')) ? true : undefined;
       });
@@ -126,7 +134,7 @@ async function waitForLogLine(
   code: string,
   also: readonly string[] = [],
 ): Promise<void> {
-  await waitFor(`somebody says ${code}`, async () => {
+  await waitFor(`a node logs ${code}`, async () => {
     const logs = await Promise.all(nodes.map((node) => cluster.logLines(node)));
     return [...logs, also].flat().some((line) => line.includes(code)) ? true : undefined;
   });

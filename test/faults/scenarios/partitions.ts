@@ -5,12 +5,12 @@ import { E_MS } from './scenario.ts';
 import type { ScenarioContext } from './scenario-context.ts';
 
 /** The duration of a partition: long enough for a minority's clients to be rejected and to try again. */
-const CUT_MS = 3_000;
+const PARTITION_MS = 3_000;
 
 export const leaderIsolated: Scenario = {
   row: 10,
   name: 'the leader is partitioned from both followers',
-  guarantee: 'it serves no request; within 1200 ms it steps down and a new leader accepts writes',
+  guarantee: 'the old leader serves no request; within 1200 ms it steps down and a new leader accepts writes',
   nodes: 3,
   needs: ['isolate'],
   minOperations: 60,
@@ -18,16 +18,20 @@ export const leaderIsolated: Scenario = {
     const { leader, followers } = await context.roles();
     const sinceMs = context.now;
     await context.cluster.isolate(leader);
-    const cutMs = context.now;
+    const partitionedMs = context.now;
     context.provePartitioned([leader], followers);
-    context.measureMs('another node led after', await context.timeToOtherLeader(sinceMs, leader), {
-      atMost: 2 * E_MS,
-    });
+    context.measureMs(
+      'time until a new leader is elected',
+      await context.timeToOtherLeader(sinceMs, leader),
+      {
+        atMost: 2 * E_MS,
+      },
+    );
     context.measureMs('writes resumed after', await context.timeToService(sinceMs), { atMost: 2 * E_MS });
     context.measureMs('the old leader stepped down after', await context.timeToStepDown(sinceMs, leader), {
       atMost: 2 * E_MS,
     });
-    await minorityRejects(context, [leader], cutMs);
+    await minorityRejects(context, [leader], partitionedMs);
     await healed(context);
   },
 };
@@ -46,10 +50,10 @@ export const leaderInMinority: Scenario = {
     const minority = [leader, companion];
     const sinceMs = context.now;
     await context.cluster.partition(minority, majority);
-    const cutMs = context.now;
+    const partitionedMs = context.now;
     context.provePartitioned(minority, majority);
     context.measureMs('writes resumed after', await context.timeToService(sinceMs), { atMost: 2 * E_MS });
-    await minorityRejects(context, minority, cutMs);
+    await minorityRejects(context, minority, partitionedMs);
     await healed(context);
   },
 };
@@ -65,9 +69,9 @@ export const noMajority: Scenario = {
     const { leader, followers } = await context.roles();
     const [b, c, d, e] = context.take(followers, 4);
     await context.cluster.partition([leader, b], [c, d], [e]);
-    const cutMs = context.now;
+    const partitionedMs = context.now;
     context.provePartitioned([leader, b], [c, d, e]);
-    await minorityRejects(context, context.cluster.nodes, cutMs);
+    await minorityRejects(context, context.cluster.nodes, partitionedMs);
     await healed(context);
   },
 };
@@ -75,7 +79,7 @@ export const noMajority: Scenario = {
 export const leaderInboundBlocked: Scenario = {
   row: 13,
   name: 'one-way partition: the leader can send but not receive',
-  guarantee: 'it serves no request and steps down within 1200 ms; writes resume within 1800 ms',
+  guarantee: 'the old leader serves no request and steps down within 1200 ms; writes resume within 1800 ms',
   nodes: 3,
   needs: ['oneWay'],
   minOperations: 60,
@@ -83,13 +87,13 @@ export const leaderInboundBlocked: Scenario = {
     const { leader, followers } = await context.roles();
     const sinceMs = context.now;
     for (const follower of followers) await context.cluster.oneWay(leader, follower);
-    const cutMs = context.now;
+    const partitionedMs = context.now;
     context.proveStopped(followers, [leader]);
     context.measureMs('the old leader stepped down after', await context.timeToStepDown(sinceMs, leader), {
       atMost: 2 * E_MS,
     });
     context.measureMs('writes resumed after', await context.timeToService(sinceMs), { atMost: 3 * E_MS });
-    await minorityRejects(context, [leader], cutMs);
+    await minorityRejects(context, [leader], partitionedMs);
     await healed(context);
   },
 };
@@ -97,7 +101,7 @@ export const leaderInboundBlocked: Scenario = {
 export const leaderOutboundBlocked: Scenario = {
   row: 14,
   name: 'one-way partition: the leader can receive but not send',
-  guarantee: 'it serves no request; a new leader accepts writes within 1800 ms',
+  guarantee: 'the old leader serves no request; a new leader accepts writes within 1800 ms',
   nodes: 3,
   needs: ['oneWay'],
   minOperations: 60,
@@ -105,20 +109,24 @@ export const leaderOutboundBlocked: Scenario = {
     const { leader, followers } = await context.roles();
     const sinceMs = context.now;
     for (const follower of followers) await context.cluster.oneWay(follower, leader);
-    const cutMs = context.now;
+    const partitionedMs = context.now;
     context.proveStopped([leader], followers);
-    context.measureMs('another node led after', await context.timeToOtherLeader(sinceMs, leader), {
-      atMost: 3 * E_MS,
-    });
+    context.measureMs(
+      'time until a new leader is elected',
+      await context.timeToOtherLeader(sinceMs, leader),
+      {
+        atMost: 3 * E_MS,
+      },
+    );
     context.measureMs('writes resumed after', await context.timeToService(sinceMs), { atMost: 3 * E_MS });
-    await minorityRejects(context, [leader], cutMs);
+    await minorityRejects(context, [leader], partitionedMs);
     await healed(context);
   },
 };
 
 export const bridged: Scenario = {
   row: 15,
-  name: 'partial partition: two pairs of nodes are separated, and the fifth node reaches both',
+  name: 'partial partition: two pairs of nodes cannot reach each other, but the fifth node reaches both pairs',
   guarantee: 'writes resume within 3000 ms; at most one leader change',
   nodes: 5,
   needs: ['bridge'],
@@ -159,7 +167,7 @@ export const inRing: Scenario = {
 /** The quorum loss of Ng, Haridi and Carbone, "Omni-Paxos", §2. */
 export const quorumLost: Scenario = {
   row: 17,
-  name: 'partial partition: every node reaches only the same follower',
+  name: 'partial partition: all links fail except those between one follower and the other four nodes',
   guarantee: 'that follower becomes leader and accepts writes within 2400 ms',
   nodes: 5,
   needs: ['partition'],
@@ -170,7 +178,7 @@ export const quorumLost: Scenario = {
     const sinceMs = context.now;
     await context.cluster.partition(...[leader, ...rest].map((node) => [a, node]));
     context.provePartitioned([leader], rest);
-    context.measureMs('that follower led after', await context.timeToLeader(sinceMs, a), {
+    context.measureMs('time until that follower is leader', await context.timeToLeader(sinceMs, a), {
       atMost: 4 * E_MS,
     });
     await stable(context, sinceMs, { servedWithinMs: 4 * E_MS, maxChanges: 2 });
@@ -181,8 +189,8 @@ export const quorumLost: Scenario = {
 /** The constrained election of the same paper. */
 export const constrainedElection: Scenario = {
   row: 18,
-  name: 'partial partition: the leader is isolated, and the others reach only one lagging follower',
-  guarantee: 'that follower catches up, becomes leader and accepts writes within 2400 ms',
+  name: 'partial partition as in row 17, but that follower lacks the newest log entries, and its link to the leader fails too',
+  guarantee: 'that follower fetches the missing entries, becomes leader and accepts writes within 2400 ms',
   nodes: 5,
   needs: ['partition'],
   minOperations: 60,
@@ -197,7 +205,7 @@ export const constrainedElection: Scenario = {
     const sinceMs = context.now;
     await context.cluster.partition(...rest.map((node) => [a, node]));
     context.provePartitioned([leader], rest);
-    context.measureMs('that follower led after', await context.timeToLeader(sinceMs, a), {
+    context.measureMs('time until that follower is leader', await context.timeToLeader(sinceMs, a), {
       atMost: 4 * E_MS,
     });
     await stable(context, sinceMs, { servedWithinMs: 4 * E_MS, maxChanges: 2 });
@@ -225,7 +233,7 @@ export const chained: Scenario = {
 
 export const rejoined: Scenario = {
   row: 20,
-  name: `a follower is isolated for ${CUT_MS} ms, then reconnects`,
+  name: `a follower is isolated for ${PARTITION_MS} ms, then reconnects`,
   guarantee: 'no leader change',
   nodes: 3,
   needs: ['isolate'],
@@ -236,7 +244,7 @@ export const rejoined: Scenario = {
     const sinceMs = context.now;
     await context.cluster.isolate(follower);
     context.provePartitioned([follower], [leader]);
-    await context.sleep(CUT_MS);
+    await context.sleep(PARTITION_MS);
     await context.cluster.heal();
     await context.sleep(2 * E_MS);
     context.measure('leader changes', context.trace.termsLedAfter(sinceMs), { atMost: 0 });
@@ -250,17 +258,17 @@ export const rejoined: Scenario = {
 async function minorityRejects(
   context: ScenarioContext,
   nodes: readonly FaultNode[],
-  cutMs: number,
+  partitionedMs: number,
 ): Promise<void> {
-  await context.sleep(CUT_MS - (context.now - cutMs));
-  await context.requireRejections(nodes, cutMs, context.now);
+  await context.sleep(PARTITION_MS - (context.now - partitionedMs));
+  await context.requireRejections(nodes, partitionedMs, context.now);
 }
 
 /** After the network is repaired, the clients of every node must be served within two election timeouts. */
 async function healed(context: ScenarioContext): Promise<void> {
   const sinceMs = context.now;
   await context.cluster.heal();
-  context.measureMs('every node served after the repair in', await context.timeToServiceOnAll(sinceMs), {
+  context.measureMs('time from healing until every node serves', await context.timeToServiceOnAll(sinceMs), {
     atMost: 2 * E_MS,
   });
   await context.sleep(2 * E_MS);
@@ -279,7 +287,7 @@ async function stable(
 ): Promise<void> {
   context.measureMs('writes resumed after', await context.timeToService(sinceMs), { atMost: servedWithinMs });
   const settledMs = context.now + E_MS;
-  await context.sleep(E_MS + CUT_MS);
+  await context.sleep(E_MS + PARTITION_MS);
   context.measure('leader changes', context.trace.termsLedAfter(sinceMs), { atMost: maxChanges });
   context.measure('leader changes after writes resumed', context.trace.termsLedAfter(settledMs), {
     atMost: 0,

@@ -92,8 +92,8 @@ export const crashedAtEachSync: Scenario = {
 
 export const crashLoop: Scenario = {
   row: 5,
-  name: `crash loop: the initial leader is killed and restarted ${KILLS_IN_THE_LOOP} times`,
-  guarantee: 'at most one new term per crash; writes stall for at most 1800 ms',
+  name: `crash loop: one node, which starts as the leader, is killed and restarted ${KILLS_IN_THE_LOOP} times in a row`,
+  guarantee: `the Raft term rises by at most ${KILLS_IN_THE_LOOP} in total; writes stall for at most 1800 ms`,
   nodes: 3,
   needs: ['kill9', 'restart'],
   minOperations: 120,
@@ -108,7 +108,7 @@ export const crashLoop: Scenario = {
     context.proveKills(KILLS_IN_THE_LOOP);
     const { leader: last } = await context.roles();
     const { term } = await context.cluster.status(last);
-    context.measure('terms', term - termBefore, { atMost: KILLS_IN_THE_LOOP });
+    context.measure('increase of the Raft term', term - termBefore, { atMost: KILLS_IN_THE_LOOP });
     context.measureMs('longest time without a write', context.gapSince(sinceMs), { atMost: 3 * E_MS });
   },
 };
@@ -170,9 +170,13 @@ async function pauseLeaders(context: ScenarioContext, pausesMs: readonly number[
     const sinceMs = context.now;
     audit.failover();
     await context.cluster.pause(leader);
-    context.measureMs('another node led after', await context.timeToOtherLeader(sinceMs, leader), {
-      atMost: 2 * E_MS,
-    });
+    context.measureMs(
+      'time until a new leader is elected',
+      await context.timeToOtherLeader(sinceMs, leader),
+      {
+        atMost: 2 * E_MS,
+      },
+    );
     context.measureMs('writes resumed after', await context.timeToService(sinceMs), { atMost: 3 * E_MS });
     await context.sleep(pauseMs - (context.now - sinceMs));
     await context.cluster.resume(leader);
@@ -215,16 +219,20 @@ export const leaderBusy: Scenario = {
     const sinceMs = context.now;
     await context.cluster.busyLoop(leader, 2_000);
     context.proveFaults(1);
-    context.measureMs('another node led after', await context.timeToOtherLeader(sinceMs, leader), {
-      atMost: 2 * E_MS,
-    });
+    context.measureMs(
+      'time until a new leader is elected',
+      await context.timeToOtherLeader(sinceMs, leader),
+      {
+        atMost: 2 * E_MS,
+      },
+    );
     context.measureMs('writes resumed after', await context.timeToService(sinceMs), { atMost: 3 * E_MS });
     await context.sleep(3_000 - (context.now - sinceMs));
   },
 };
 
-/** Requires that no operation was both called and answered while there was no majority. */
+/** Requires that no operation was both started and completed while there was no majority. */
 function requireSilence(context: ScenarioContext, fromMs: number, toMs: number): void {
-  const served = context.answeredWithin(fromMs, toMs);
+  const served = context.completedWithin(fromMs, toMs);
   if (served > 0) context.addViolation(`${served} operations were served without a majority`);
 }

@@ -119,12 +119,12 @@ function heardFrom(response: ResponseMessage): RecordedResponse {
       }
       return { type: 'writeResponse', response: response.response };
     case 'readResponse':
-      if (isMetadata(response.result)) throw new Error('nobody asked for leases and fences');
+      if (isMetadata(response.result)) throw new Error('unexpected response with leases or fences');
       return {
         type: 'readResponse',
         response: { revision: response.revision, level: response.level, result: response.result },
       };
     case 'connected':
-      throw new Error('nobody asked for a greeting');
+      throw new Error('unexpected response of type connected');
   }
 }

@@ -5,7 +5,7 @@ import { LATE_STEPS } from './scenario-context.ts';
 export function reportLines(report: Report): string {
   const { scenario, operations, acknowledged, rejected, unknown, seconds } = report;
   const head = `${scenario.name}: ${verdictOf(report)} (the test took ${Math.round(seconds * 1_000)} ms)`;
-  const counts = `  ${operations} operations: ${acknowledged} answered, ${rejected} rejected, ${unknown} with an unknown outcome`;
+  const counts = `  ${operations} operations: ${acknowledged} succeeded, ${rejected} rejected, ${unknown} with an unknown outcome`;
   const service = `  in the whole run: ${report.leaderChanges} leader changes, and at most ${Math.round(report.longestGapMs)} ms without a write`;
   const lateMs = Math.round(report.machineLateMs);
   const late = `  timers of this machine were up to ${lateMs} ms late, so each time limit is extended by ${LATE_STEPS * lateMs} ms`;

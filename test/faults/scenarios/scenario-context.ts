@@ -220,8 +220,8 @@ export class ScenarioContext {
     return this.now - sinceMs;
   }
 
-  /** The number of operations that were both called and answered between the two moments. */
-  answeredWithin(fromMs: number, toMs: number): number {
+  /** The number of operations that were both started and completed between the two moments. */
+  completedWithin(fromMs: number, toMs: number): number {
     return this.recorded.filter(
       (each) => hasResponse(each) && each.operation.callMs >= fromMs && each.operation.returnMs <= toMs,
     ).length;

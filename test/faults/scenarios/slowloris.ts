@@ -40,8 +40,8 @@ const KINDS: readonly Loris[] = [
 
 export const lorises: Scenario = {
   row: 61,
-  name: `Slowloris attack: ${EACH * KINDS.length} connections each to the leader's client and peer ports stall before or during the TLS handshake, or in the HTTP headers`,
-  guarantee: `stalled handshakes are closed within ${MAX_HANDSHAKE_MS} ms, and stalled headers within ${MAX_HEADER_MS} ms; writes stall for at most 600 ms`,
+  name: `Slowloris attack: ${2 * EACH * KINDS.length} connections to the leader's client and peer ports never finish their TLS handshake or their HTTP headers`,
+  guarantee: `the leader closes each connection, within ${MAX_HANDSHAKE_MS} ms for an unfinished handshake and ${MAX_HEADER_MS} ms for unfinished headers; writes stall for at most 600 ms`,
   nodes: 3,
   needs: [],
   minOperations: 60,

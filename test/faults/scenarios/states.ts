@@ -34,9 +34,11 @@ export const wrongState: Scenario = {
     node.signal('SIGPWR');
     node.wasFaulted();
     context.proveFaults(1);
-    await waitFor('it notices', () => node.log.find((line) => line.includes(NOTICED)));
-    context.measureMs('it noticed after', context.now - sinceMs, { atMost: 5_000 });
-    await waitFor('it serves again', async () => {
+    await waitFor('the follower detects the digest mismatch', () =>
+      node.log.find((line) => line.includes(NOTICED)),
+    );
+    context.measureMs('time until the digest mismatch is detected', context.now - sinceMs, { atMost: 5_000 });
+    await waitFor('the follower serves again', async () => {
       const { phase, digest, appliedIndex } = await node.status();
       return phase === 'serving' && digest !== '' && appliedIndex > 0 ? true : undefined;
     });
@@ -49,7 +51,7 @@ export const restored: Scenario = {
   row: 44,
   name: 'a backup is taken under load and restored as a new cluster',
   guarantee:
-    "earlier writes are present; no revision is reused; a read at the original cluster's revision fails with COMPACTED",
+    "the new cluster has the keys that were written before the backup. Its revisions start above those of the original cluster, so a read at one of the original's revisions fails with COMPACTED",
   nodes: 3,
   needs: ['kill9'],
   minOperations: 60,
@@ -65,18 +67,20 @@ export const restored: Scenario = {
     try {
       const { clusterId } = await context.cluster.status(await context.cluster.leader());
       await inNewCluster(context, dir, async (db, newId) => {
-        context.prove('another cluster has the data', () => newId !== null && newId !== clusterId);
+        context.prove('the restored cluster has a new ID', () => newId !== null && newId !== clusterId);
         const found = await db.getMany(Array.from({ length: KEYS }, (_, place) => key(place)));
         const right = found.filter((record, place) => record?.text() === `value ${place}`);
-        context.require('acknowledged puts that are there', right.length, { atLeast: KEYS });
+        context.require('acknowledged puts in the restored cluster', right.length, { atLeast: KEYS });
         const old = await newestRevision(context);
         const rejected = await db.get(key(0), { atRevision: old }).catch((error: unknown) => error);
         if (!QuorateError.is(rejected) || rejected.code !== 'COMPACTED') {
-          context.addViolation(`revision ${old} of the old cluster is answered: ${String(rejected)}`);
+          context.addViolation(
+            `a read at the original cluster's revision ${old} returned ${String(rejected)}`,
+          );
         }
         const { revision } = await db.put(key(0), 'new');
         if (revision <= (await newestRevision(context))) {
-          context.addViolation(`revision ${revision} comes twice`);
+          context.addViolation(`the restored cluster reused revision ${revision}`);
         }
       });
     } finally {

@@ -1,6 +1,6 @@
 /**
  * Measures how late timers run on this machine. The limits in milliseconds apply to Quorate. On an overloaded
- * machine each step of a failover waits for a processor, as this timer does, and that is not a bug.
+ * machine each step of a failover waits for a CPU, as this timer does, and that is not a bug.
  */
 const TICK_MS = 20;
 

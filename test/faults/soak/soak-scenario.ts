@@ -77,7 +77,7 @@ async function runRound(
   const after = await cluster.proof();
   for (const { kind } of struck) count(counts, kind, before, after);
   await repair(context, mayEnd);
-  context.measureMs('served after a heal in', await context.timeToService(context.now));
+  context.measureMs('time from healing until writes resume', await context.timeToService(context.now));
   await context.sleep(round.restMs);
 }
 
@@ -97,7 +97,7 @@ function count(counts: Map<FaultKind, Counted>, kind: FaultKind, before: Proof, 
   counts.set(kind, counted);
 }
 
-/** Repairs all faults and restarts all nodes. A node that ended without being killed is a violation. */
+/** Repairs all faults and restarts all nodes. A node that exited without being killed is a violation. */
 async function repair(context: ScenarioContext, mayEnd: readonly FaultNode[]): Promise<void> {
   await context.cluster.heal();
   // Read after the repair, because a full disk can end its node until then.
@@ -108,7 +108,7 @@ async function repair(context: ScenarioContext, mayEnd: readonly FaultNode[]): P
   for (const node of down) {
     if (mayEnd.includes(node)) continue;
     const code = nodes.find(({ id }) => id === node.id)?.exitCode ?? null;
-    context.addViolation(`${node.id} ended though nobody ended it (exit code ${code})`);
+    context.addViolation(`${node.id} exited unexpectedly (exit code ${code})`);
   }
   await Promise.all(down.map((node) => context.cluster.restart(node)));
 }

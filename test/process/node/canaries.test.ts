@@ -50,7 +50,7 @@ test('after a power cut, the audit reports acknowledged writes that were never s
 });
 
 /** Either the nodes themselves detect the lost data, or they restart and the audit detects it. */
-const LOST = /acknowledged \d+ times, in the log 0 times|nodes miss what they acknowledged/;
+const LOST = /acknowledged \d+ times, in the log 0 times|nodes have lost acknowledged entries/;
 
 async function complaintsOf(
   context: TestContext,

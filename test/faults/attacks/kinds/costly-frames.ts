@@ -34,7 +34,7 @@ const emptyKeys = (count: number) => Array.from({ length: count }, () => new Uin
 const someKeys = Array.from({ length: 1_000 }, () => Uint8Array.of(97));
 
 export const attack: Attack<Size> = {
-  title: 'frames of two megabytes whose requests take a second',
+  title: 'frames of two megabytes whose requests run for one second',
   full: { rounds: 20, connections: 8 },
   small: { rounds: 1, connections: 4 },
   async run({ leader, size, localAddress, signal }) {

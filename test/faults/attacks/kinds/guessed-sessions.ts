@@ -14,7 +14,7 @@ interface Size {
 const SESSIONS_OF_ENTRY = 2;
 
 export const attack: Attack<Size> = {
-  title: 'guessed session ids of other clients, to answer their next writes',
+  title: 'guessed session ids of other clients, to forge the responses to their next writes',
   full: { writes: 50, entries: 500, lingerMs: 2_000 },
   small: { writes: 5, entries: 100, lingerMs: 500 },
   isHonest: true,

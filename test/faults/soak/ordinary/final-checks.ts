@@ -39,7 +39,7 @@ async function stop(running: SupervisedProcess): Promise<void> {
   running.signal('SIGTERM');
   await waitFor('its end', () => !running.alive || undefined, WAIT_TIMEOUT_MS);
   const exit = await running.exit;
-  if (exit.code !== 0) throw new Error(`ended with ${JSON.stringify(exit)}`);
+  if (exit.code !== 0) throw new Error(`exited with ${JSON.stringify(exit)}`);
 }
 
 /** Returns the records of the new cluster, in which an old password must work too. */

@@ -94,7 +94,7 @@ async function play(
   for (const node of mayEnd) if (node.alive) await node.kill9();
   for (const node of cluster.nodes.filter(({ alive }) => !alive)) {
     if (!mayEnd.includes(node) || (node.proof.exitCode ?? 0) !== 0) {
-      results.violation(node.id, `ended with ${JSON.stringify(await node.exit)}`);
+      results.violation(node.id, `exited with ${JSON.stringify(await node.exit)}`);
     }
     node.launch();
   }
