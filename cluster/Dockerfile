@@ -5,7 +5,7 @@
 ARG BASE_IMAGE=node:26-bookworm-slim
 FROM ${BASE_IMAGE}
 
-# Memory is taken in huge pages, and kept: a tenth less processor time.
+# Memory is taken in huge pages, and kept: a tenth less CPU time.
 ENV GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.trim_threshold=268435456:glibc.malloc.mmap_threshold=33554432
 ENV NODE_ENV=production
 # Lifts V8's heap limit, which is about 2 GiB with up to 12 GiB of memory. A node limits its own heap to half of the memory.

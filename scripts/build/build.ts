@@ -1,6 +1,11 @@
 /**
  * `npm run build`: compiles and bundles `src` into `dist`, unless `dist` is up to date. Delete `dist` to
  * force a build.
+ *
+ * Both `prepare` and `prepack` run this. For a dependency from Git, npm runs only `prepare`. It also runs it
+ * after `npm ci` in a clone, which may lack the compiler, so `prepare` builds only if `npm_package_resolved`
+ * is set, as it is for a package that npm installs or packs. `prepack` deletes `dist` first, so that no stale
+ * file is packed.
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, rmSync } from 'node:fs';

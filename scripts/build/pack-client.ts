@@ -5,6 +5,9 @@
  * It has the SDK alone, with all libraries but ws bundled. As a dependency, msgpackr would install a native
  * module that the SDK does not use. The entry points for Node.js and for browsers share their chunks, so the
  * code is there once for each module format.
+ *
+ * `quorate-kv` has its own copy of the SDK, so that each package can be installed from one file. The copies
+ * work together because errors are recognized by a shared symbol, and the declarations have no `#private`.
  */
 import { execFileSync } from 'node:child_process';
 import { cp, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';

@@ -4,7 +4,10 @@
  */
 import { CommandFailed, run } from '../../test/support/engine/command.ts';
 
-/** In the order of publication. */
+/**
+ * In the order of publication. The name `quorate` appears to belong to an unrelated tool, so pages give npx
+ * one of these names or `--no`.
+ */
 export const PACKAGE_NAMES = ['quorate-kv-client', 'quorate-kv'];
 
 export function repositoryUrlOf(owner: string): string {

@@ -31,7 +31,7 @@ export const errorSchema = fields({
 const NO_ANSWER = ['unreachable', 'late', 'malformed'] as const;
 
 /**
- * Returns why a request got no valid response. Returns null if a node sent the error, or TLS refused the
+ * Returns why a request got no valid response. Returns null if a node sent the error, or TLS rejected the
  * connection.
  */
 export function requestFailureKind({ details }: QuorateError): (typeof NO_ANSWER)[number] | null {

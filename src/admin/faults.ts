@@ -2,7 +2,7 @@
  * The faults that a drill can inject into the leader:
  *
  *   leader-pause     blocks the event loop. The other nodes need a timeout to notice, as when a host freezes
- *   leader-isolate   closes and refuses peer connections. The other nodes notice immediately, as when a process dies
+ *   leader-isolate   closes and rejects peer connections. The other nodes notice immediately, as when a process dies
  */
 export const FAULTS = ['leader-pause', 'leader-isolate'] as const;
 

@@ -1,6 +1,6 @@
 /**
  * The operation that writes to the event log: the cluster's records of backups, drills and failovers
- * (kv/event-log).
+ * (kv/event-log). As keys, they would take revisions, and appear in the scans and watches of applications.
  */
 import { defineOp } from './spec.ts';
 

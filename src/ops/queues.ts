@@ -136,7 +136,8 @@ export const queueRetry = defineOp({
 
 /**
  * Pauses or resumes a queue. While it is paused, a take claims no job and makes its worker idle, so a worker
- * needs no knowledge of pauses. Resuming wakes idle workers for the waiting jobs.
+ * needs no knowledge of pauses. Resuming wakes idle workers for the waiting jobs. A pause has no time limit,
+ * because resuming during a long outage would send the jobs to the dead-letter queue.
  */
 export const queuePause = defineOp({
   tag: 29,

@@ -43,7 +43,8 @@ export async function grantLease(
 
 /**
  * Returns a random ID from 2^62 to 2^63 - 1. It must be unpredictable, because any writer who knows the ID of
- * an empty shared lease can revoke it, or attach a key that locks its owner out.
+ * an empty shared lease can revoke it, or attach a key that locks its owner out. Leases are shared
+ * because applications for etcd pass them between users.
  */
 function randomLeaseId({ node }: CallContext): bigint {
   return (1n << 62n) | BigInt.asUintN(62, Buffer.from(node.randomBytes(8)).readBigUInt64BE());

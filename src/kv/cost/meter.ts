@@ -1,6 +1,7 @@
 /**
  * Counts the work of a state machine. The data structures charge it where they hash, compare, read or store
- * bytes, so an operation is counted without knowing of it.
+ * bytes, so an operation is counted without knowing of it. An estimate from the request would miss the stored
+ * data that it touches, so a request of less than 1 KiB could crash every node.
  *
  *   figure    same on every node?                        decides
  *   workUs    no: a value may be on one node's disk      when a node pauses for other work
@@ -8,7 +9,7 @@
  */
 
 /**
- * Estimated processor time in microseconds, for each byte or each time. These figures decide which operations
+ * Estimated CPU time in microseconds, for each byte or each time. These figures decide which operations
  * are rejected, also when a log is replayed, so changing one needs a feature level.
  */
 export const COST_US = {

@@ -1,6 +1,6 @@
 /**
  * The thread of `ThreadedHash`. Each message is a view of shared memory to hash, which it acknowledges with
- * null, or null, which it answers with the digest.
+ * null, or null, to which it responds with the digest.
  */
 import { createHash } from 'node:crypto';
 import { parentPort, workerData } from 'node:worker_threads';

@@ -10,7 +10,7 @@ import type { FaultInjector } from '../host/faults.ts';
 import type { Logger } from '../host/logger.ts';
 import type { NodeHost } from '../host/node-host.ts';
 
-/** Wraps `host` so that drills (failover tests) can pause the node or cut its peer connections. */
+/** Wraps `host` so that drills (failover tests) can pause the node or close its peer connections. */
 export function withFaults(host: NodeHost, settings: NodeSettings, log: Logger): NodeHost {
   const gate = new PeerGate(host.clock);
   const faults: FaultInjector = {

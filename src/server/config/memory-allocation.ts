@@ -6,7 +6,7 @@
  *   waiting requests                        8        20       116     256
  *   recent log entries for followers        2        10        16      16
  *   values, at least                        8        40        64      64
- *   answers and watches of clients          8        40       204     768
+ *   responses and watches of clients        8        40       204     768
  */
 const MIB = 1_024 * 1_024;
 
@@ -43,7 +43,7 @@ const MIN_REQUESTS = 8 * MIB;
 export interface MemoryAllocation {
   /** How much the heap may grow between two full garbage collections. */
   readonly garbage: number;
-  /** The memory for requests that are not answered yet. */
+  /** The memory for pending requests. */
   readonly requests: number;
   /**
    * The minimum memory budget for current and historical values. Larger machines get a larger budget

@@ -94,7 +94,7 @@ export function listEffectiveSettings(input: SettingsInput): readonly EffectiveS
 }
 
 /**
- * Reads the configuration file. Rejects with RESOURCE_UNAVAILABLE if it is unreadable, empty or cut off,
+ * Reads the configuration file. Rejects with RESOURCE_UNAVAILABLE if it is unreadable, empty or truncated,
  * because another program may still be writing it. Rejects with CONFIG_INVALID for other syntax errors.
  */
 export async function readSettingsFile(path: string): Promise<SettingsFile> {
@@ -111,7 +111,7 @@ export async function readSettingsFile(path: string): Promise<SettingsFile> {
     return { path, content, repetitions };
   } catch (cause) {
     rejectWrongFileKind(bytes, path, { code: 'CONFIG_INVALID' });
-    // A file may be cut off within a character.
+    // A file may be truncated within a character.
     const text = decoded ?? bytes.toString('latin1');
     const message =
       cause instanceof JsonError && text.trim() !== ''

@@ -40,7 +40,7 @@ const RANDOM_POOL_BYTES = 1_024;
 
 /**
  * Returns a source of random bytes that fetches them from the system in blocks. A follower needs a random
- * number at every append, and a system call for each would take 2 % of its processor time.
+ * number at every append, and a system call for each would take 2 % of its CPU time.
  */
 function createRandomBytePool(): (count: number) => Uint8Array {
   let pool: Uint8Array = new Uint8Array(0);

@@ -8,7 +8,7 @@
 import { type Principal, type PrincipalWeights, quotaWeightOf } from '../../kv/contract/principal.ts';
 import { RoundRobin } from './round-robin.ts';
 
-/** Processor time in microseconds. It is estimated from the work, so that a simulated run is repeatable. */
+/** CPU time in microseconds. It is estimated from the work, so that a simulated run is repeatable. */
 export type Micros = number;
 
 /** The time for one event-loop turn. The last piece of work may exceed it. */

@@ -1,5 +1,5 @@
 /**
- * Divides the processor time of a node. All work whose amount depends on clients runs in a lane, and
+ * Divides the CPU time of a node. All work whose amount depends on clients runs in a lane, and
  * `TURN_BUDGETS` gives each lane its part of an event-loop turn. So a turn is bounded, and no kind of work
  * can starve another. Raft needs no lane: its messages, heartbeats and votes are handled in full in every
  * turn.

@@ -1,7 +1,8 @@
 /**
  * Decides whether a node is ready. The `ready` line, `node.ready`, `/readyz` and the health checks of the
  * etcd API all use these checks. Ready means that the node serves current data, and that an operator may take
- * down the next node.
+ * down the next node. If a lagging follower were ready, that would stall writes. If a learner were, erasing
+ * the next node would destroy the quorum.
  */
 
 import type { NodeStatus } from '../../admin/status.ts';

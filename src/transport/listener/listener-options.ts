@@ -24,7 +24,7 @@ export interface ListenerOptions extends HeaderRules {
   readonly onRequest?: (request: IncomingMessage, response: ServerResponse) => void;
   /**
    * Takes ownership of a connection that speaks HTTP/2, and must eventually close it. If this handler is
-   * absent, such connections are refused with status 400.
+   * absent, such connections are rejected with status 400.
    */
   readonly onHttp2?: (socket: Socket, calls: Http2AccessChecks) => void;
   /** The port's TLS keys and minimum version. If absent, the port is not encrypted. */

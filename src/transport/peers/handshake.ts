@@ -112,7 +112,8 @@ const UNVERIFIED_PEER_REJECTION: HandshakeRejected = {
 
 /**
  * Whether node `from` dials node `to`. Two nodes share one connection, which the node with the smaller id
- * opens.
+ * opens, so that message order, liveness and backpressure are decided in one place. A second connection for
+ * heartbeats would not help on a slow link, which both would share.
  */
 export function shouldDial(from: string, to: string): boolean {
   return from < to;

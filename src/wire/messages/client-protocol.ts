@@ -64,7 +64,7 @@ export type RequestedReadLevel = Exclude<ReadLevel, 'bounded'> | { readonly maxS
 export type WatchFilter = 'all' | 'puts' | 'deletes';
 
 export type ClientMessage =
-  /** The first message. If `clusterId` is set, a node of another cluster refuses the connection. */
+  /** The first message. If `clusterId` is set, a node of another cluster rejects the connection. */
   | {
       readonly type: 'hello';
       readonly minProtocol: number;

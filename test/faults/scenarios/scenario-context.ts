@@ -161,7 +161,7 @@ export class ScenarioContext {
   /** Returns the time from `sinceMs` until this node was no longer the leader. */
   async timeToStepDown(sinceMs: number, node: FaultNode): Promise<number> {
     const atMs = await waitFor(
-      `${node.id} leads no more`,
+      `${node.id} steps down`,
       () => this.trace.steppedDownAfter(sinceMs, node) ?? undefined,
       WAIT_TIMEOUT_MS,
     );

@@ -29,7 +29,7 @@ const UNSAFE = [
     variant: 'a leader without CheckQuorum',
     mutant: NO_CHECK_QUORUM,
     scenario: leaderInboundBlocked,
-    reason: /leads no more: not within/,
+    reason: /steps down: not within/,
   },
 ] as const;
 

@@ -148,6 +148,7 @@ export class Authenticator implements AuthenticationService {
     if (name === null) return 'the certificate has no common name or URI SAN to identify the user';
     const isNode =
       node !== null && (certificate.isMarkedAsNode === true || this.#parts.isNodeName?.(node) === true);
+    // Otherwise a removed member, or anyone with a copy of its directory, could read and write as a client.
     if (isNode && !isBootstrapping) {
       return `the certificate of node ${name} is for peer connections only: create a client certificate with quorate certs --clients NAME`;
     }

@@ -127,7 +127,10 @@ export class Snapshots {
     });
   }
 
-  /** Called after each applied entry, so that all nodes make their regular snapshots at the same entries. */
+  /**
+   * Called after each applied entry. The schedule of regular snapshots may depend only on the log, so that
+   * all nodes make them at the same entries (fetcher.ts).
+   */
   onEntryApplied(log: AppliedLogTotals): void {
     if (this.#builder.recordLogAndCheckDue(log) || this.#isActive) this.beginOrPruneIfDue();
   }
