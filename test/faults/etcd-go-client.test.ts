@@ -1,5 +1,6 @@
 /**
- * etcd's own Go client while nodes stop, start and are partitioned. That client decides which calls are repeated.
+ * etcd's own Go client while nodes stop, start and are partitioned. That client decides which calls are
+ * repeated.
  * @module-tag long
  * @module-tag linux
  * @module-tag go

@@ -15,8 +15,8 @@ const CLOSE_GRACE_MS = 1_000;
 /** How much a client without credentials may send meanwhile. That is enough for a hello and a close frame. */
 const MAX_BYTES_WHILE_CLOSING = 4 * 1024;
 /**
- * The most pings and pongs that may arrive at once, or while the client does not read. `ws` responds to each ping
- * immediately, and neither the scheduler nor the memory limit sees these frames.
+ * The most pings and pongs that may arrive at once, or while the client does not read. `ws` responds to each
+ * ping immediately, and neither the scheduler nor the memory limit sees these frames.
  */
 const MAX_CONTROL_FRAMES = 100;
 

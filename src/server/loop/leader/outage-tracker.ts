@@ -6,9 +6,9 @@
  * - The leader has not heard from a majority for more than an election timeout. It may stay leader that long
  *   if the network loses packets (raft/state/heartbeat-gaps.ts).
  * - Entries are waiting in the leader's log, and none has been applied for more than an election timeout.
- *   Nodes with hung disks still respond to heartbeats, so only this case detects them. It includes the leader's
- *   own disk, because the leader applies an entry, and responds to its client, only once the entry is durable
- *   locally.
+ *   Nodes with hung disks still respond to heartbeats, so only this case detects them. It includes the
+ *   leader's own disk, because the leader applies an entry, and responds to its client, only once the entry
+ *   is durable locally.
  * - The leader still replays its log after a restart, and accepts no client until that is done.
  *
  * An idle leader waits for nothing, so its cluster time runs at full speed. On steadily slow disks, each
