@@ -3,6 +3,11 @@
  * Each operation has a call time, taken before sending, and a return time, taken after the response. All
  * times come from one clock. The simulator, the container tests or any other program can record a history
  * (docs/internals/simulator.md).
+ *
+ * - The store must be empty at the start, which the checkers cannot verify.
+ * - Session operations cannot be part of a history; `auditSessions` tests them instead.
+ * - For each kind of lease operation, record either all calls or none. The search treats an expiry as a
+ *   revocation with an unknown outcome.
  */
 import type {
   Operation,
