@@ -173,6 +173,7 @@ export class Election<In = Value, Out = DecodedValue<In>> {
     });
     try {
       if (!over.signal.aborted) await root.outsideTransact(() => work(leadership, over.signal));
+      // A function that only starts a timer returns immediately, so returning must not resign.
       await ended;
       return leadership.lost.aborted ? 'lost' : 'finished';
     } catch (error) {

@@ -332,8 +332,8 @@ export class QueueWorker<Out> {
       const takesJobs = !isLost && !this.isStopping && unstarted.length === 0;
       const room = takesJobs ? this.#concurrency - this.#handling.size : 0;
       let askAt = room > 0 ? Math.max(claims.restUntil, aloneUntil) : Infinity;
-      // The worker's requests overtake the client's queue, but new jobs would only add to it. So the worker
-      // claims none until the requests that were queued first have been sent.
+      // The worker's requests overtake the client's queue, where a claim would hold up the next outcome. New
+      // jobs would only add to that queue, so the worker claims none until the earlier requests have been sent.
       if (askAt <= now || (room > 0 && claims.ends.length > 0)) hasBacklog ??= driver.trackBacklog();
       if (hasBacklog?.()) askAt = Math.max(askAt, now + SLICE_MS);
       else hasBacklog = undefined;

@@ -102,8 +102,8 @@ export function unwrapWriteResponse<T extends OperationResponse['type']>(
 /** Throws if the response says that the state machine has rejected the write or read. */
 export function throwIfRejected(message: ResponseMessage): void {
   if (message.type === 'connected') return;
-  const answer = message.type === 'writeResponse' ? message.response : message.result;
-  if (answer.type === 'failure') throw errorFromFailure(answer.failure);
+  const result = message.type === 'writeResponse' ? message.response : message.result;
+  if (result.type === 'failure') throw errorFromFailure(result.failure);
 }
 
 type QueryResultType = AnyQueryResult['type'];
