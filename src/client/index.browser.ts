@@ -1,6 +1,5 @@
 /** The SDK's entry point for browsers. */
 /// <reference lib="esnext.disposable" preserve="true" />
-
 import { checkArgumentCount } from '../input/extra-arguments.ts';
 import { invalidArgumentError } from '../wire/errors.ts';
 import { withCallerStack } from './arguments/caller-stack.ts';

@@ -26,7 +26,7 @@ type Row<K = Kind, Count = number, Option = string> = readonly [
   parameterCount: Count,
   /** The names of the options, if the last parameter has any. */
   options?: readonly Option[],
-  /** Forbids the method inside `transact`, and names what to use there. Empty if nothing replaces it. */
+  /** Forbids the method inside `transact`, and names what to use there. */
   inTransact?: string,
 ];
 
@@ -47,6 +47,9 @@ export type MethodTable<T> = {
     ? RowOf<Required<Args>, Result> | null
     : Row;
 };
+
+/** Forbids a method inside `transact`, where nothing replaces it. */
+export const NOT_IN_TRANSACT = '';
 
 /** Throws if `method` is called inside `transact`. */
 type TransactGuard<T> = (self: T, method: string, replacement: string) => void;
@@ -104,10 +107,19 @@ function toEntry<T>(
   }
 
   function enterWithLoop(this: T, ...args: unknown[]): unknown {
-    return { [Symbol.asyncIterator]: () => enter.apply(this, args) };
+    return { [Symbol.asyncIterator]: () => lazyIterator(() => Object(enter.apply(this, args))) };
   }
 
   return kind === 'scan' ? enterWithLoop : enter;
+}
+
+/** Calls `start` at the first step, because a stream may create its iterator outside the `transact` that reads it. */
+function lazyIterator(start: () => AsyncGenerator): AsyncIterator<unknown> {
+  let started: AsyncGenerator | undefined;
+  return {
+    next: () => (started ??= start()).next(),
+    return: (value) => (started ??= failingLoop(value)).return(value),
+  };
 }
 
 async function* failingLoop(reason: unknown): AsyncGenerator<never> {

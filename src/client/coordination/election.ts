@@ -47,7 +47,6 @@ const CAMPAIGN_OPTIONS = [...CALL_OPTIONS, 'ttlMs'] as const;
 export class Election<In = Value, Out = DecodedValue<In>> {
   readonly #context: CoordinationContext;
   readonly #waitQueue: string;
-
   /** The whole store, with the codec. */
   readonly #view: KeyspaceView<In, Out>;
 

@@ -174,7 +174,6 @@ export interface AcquireSteps<Joined, Acquired> {
 export async function acquireWithLease<Joined, Acquired>(
   context: CoordinationContext,
   call: Call,
-
   options: LockOptions,
   steps: AcquireSteps<Joined, Acquired>,
 ): Promise<Acquired> {

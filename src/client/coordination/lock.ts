@@ -27,7 +27,6 @@ export async function tryLock(
   options: LockOptions,
 ): Promise<LockHandle | undefined> {
   const waitQueue = waitQueuePrefixText('lock', name);
-
   return await acquireWithLease(context, context.root.with(options), options, {
     operation: 'tryLock',
     waitQueue,

@@ -1,5 +1,4 @@
 /** The retries and watches of a call that waits for other clients, such as `db.lock`. */
-
 import { QuorateError } from '../../wire/errors.ts';
 import { describeWaitQueue, parseWaitQueue, type WaitQueueKind } from '../../wire/keys/wait-queue-keys.ts';
 import { keyText } from '../arguments/keys.ts';
@@ -53,6 +52,13 @@ const NOT_IN_TIME: Readonly<Record<WaitQueueKind, string>> = {
   queue: 'had no job',
 };
 
+/** Starts the timeout of a wait. `waitQueue` is the key prefix of the resource, which the error names. */
+export function startWait(call: Call, waitQueue: string): Call {
+  return call.start(
+    () => `${describeWaitQueue(waitQueue)} ${NOT_IN_TIME[parseWaitQueue(waitQueue)?.kind ?? 'lock']}`,
+  );
+}
+
 export class Waiter {
   /**
    * The call for the next request. If it has the client's timeout, each request gets all of that until the
@@ -63,11 +69,8 @@ export class Waiter {
   /** Number of transient failures since the last response. The backoff grows with it. */
   #failures = 0;
 
-  /** `waitQueue` is the key prefix of the lock or other resource to wait for. It appears in the timeout error. */
   constructor(call: Call, waitQueue: string) {
-    this.#started = call.start(
-      () => `${describeWaitQueue(waitQueue)} ${NOT_IN_TIME[parseWaitQueue(waitQueue)?.kind ?? 'lock']}`,
-    );
+    this.#started = startWait(call, waitQueue);
     this.call = call.restartsOnProgress ? call : this.#started;
   }
 
@@ -93,6 +96,8 @@ export class Waiter {
   ): Promise<T> {
     for (;;) {
       try {
+        // `send` may only collect a response that has arrived, which must not count after the deadline.
+        this.call.nextTimeoutMs();
         const response = await send(this.call);
         this.#failures = 0;
         return response;
@@ -112,7 +117,6 @@ export class Waiter {
     const pauseMs = (error.details.retryAfterMs ?? 0) + retryDelayMs(this.#failures, () => driver.random());
     this.#failures += 1;
     this.call = this.#started;
-
     if (leftMs > 0) await pause(driver, Math.min(pauseMs, leftMs), signal);
     if (pauseMs >= leftMs || this.#started.leftMs <= 0) throw error;
   }
@@ -142,7 +146,6 @@ export class Waiter {
     const timeoutMs = this.call.nextTimeoutMs();
     const { driver, signal } = this.call;
     if (signal?.aborted === true) return;
-
     const terms = { ...DELETIONS, range: toKeyRange(range, undefined), from: revision + 1 };
     const undo: (() => void)[] = [];
     try {

@@ -75,7 +75,6 @@ export async function readHistory<Out>(
   let maxRevision =
     options.maxRevision === undefined ? 0 : checkInteger('maxRevision', options.maxRevision, 1);
   const stored = view.key(key);
-
   const versions: KeyVersion<Out>[] = [];
   for (;;) {
     const page = Math.min(MAX_BATCH_ITEMS, limit - versions.length);

@@ -30,7 +30,7 @@ import type { Entry } from '../arguments/entry.ts';
 import { type LockNames, toFenceField, withFenceErrorContext } from '../arguments/fence.ts';
 import type { Key } from '../arguments/keys.ts';
 import { type KeyspaceView, ROOT_KEYSPACE_VIEW, VIEW_PROPERTY } from '../arguments/keyspace-view.ts';
-import { defineMethods } from '../arguments/methods.ts';
+import { defineMethods, NOT_IN_TRANSACT } from '../arguments/methods.ts';
 import type {
   CallOptions,
   CountOptions,
@@ -110,7 +110,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
         get: ['asyncRead', 2, READ_OPTIONS, 'tx.get'],
         getWithMetadata: ['asyncRead', 2, READ_OPTIONS, 'tx.get'],
         getMany: ['asyncRead', 2, READ_OPTIONS, 'tx.getMany'],
-        history: ['asyncRead', 2, [...CALL_OPTIONS, 'limit', 'maxRevision'], ''],
+        history: ['asyncRead', 2, [...CALL_OPTIONS, 'limit', 'maxRevision'], NOT_IN_TRANSACT],
         revert: ['async', 3, [...CALL_OPTIONS, 'ifRevision', 'fence'], 'tx.put'],
         delete: ['async', 2, [...CALL_OPTIONS, ...DELETE_OPTIONS], 'tx.delete'],
         increment: ['async', 3, [...CALL_OPTIONS, 'fence', 'ttlMs'], 'tx.increment'],
@@ -600,7 +600,6 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
         const response = await call.read(queryAtRevision(atRevision ?? null, query));
         return pageFromResponse(response, atRevision ?? null);
       },
-
       commit: async (txn) => {
         const revision = await commitTransaction(call, txn, checked);
         if (revision !== null) releases.push(...txn.jobs.map(({ released }) => released));

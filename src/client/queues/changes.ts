@@ -87,7 +87,6 @@ export async function changeJobs(
   call: Call,
 ): Promise<number> {
   checkFunction('onProgress', onProgress);
-
   const prefix = queue.key('item');
   const range = { after: '', before: '0', size: BATCH_JOBS, keysOnly: true };
   const newest = queue.context.store(call).scan({ prefix }, { reverse: true, limit: 1, keysOnly: true });

@@ -177,7 +177,6 @@ export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposab
   readonly waitQueue: string;
   /** The fencing token: a revision that is higher than the tokens of all earlier attempts. */
   readonly token: number;
-
   readonly #claim: JobClaim<Out>;
   readonly #context: CoordinationContext;
   #completion: CompletionTarget | undefined;
@@ -207,7 +206,6 @@ export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposab
     this.lastError = state.error;
     this.waitQueue = waitQueue;
     this.token = token;
-
     this.#claim = claim;
     this.#context = context;
   }

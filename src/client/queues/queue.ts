@@ -22,12 +22,12 @@ import {
   toPush,
 } from '../arguments/job-options.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
-import { defineMethods } from '../arguments/methods.ts';
+import { defineMethods, NOT_IN_TRANSACT } from '../arguments/methods.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import type { DecodedValue, Value } from '../arguments/values.ts';
 import type { CoordinationContext, LockOptions } from '../coordination/lock-handle.ts';
 import { addErrorContext, namedCall } from '../coordination/named-errors.ts';
-import { Waiter } from '../coordination/waiter.ts';
+import { startWait } from '../coordination/waiter.ts';
 import { alreadyAbortedError } from '../engine/state/request-errors.ts';
 import type { Call } from '../requests/call.ts';
 import { type PushResult, toPushResult, unwrapWriteResponse } from '../requests/responses.ts';
@@ -97,7 +97,7 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
           [...CALL_OPTIONS, ...SCHEDULE_OPTIONS],
           'tx.schedule(queue, name, spec, value)',
         ],
-        runSchedule: ['async', 2, CALL_OPTIONS, ''],
+        runSchedule: ['async', 2, CALL_OPTIONS, NOT_IN_TRANSACT],
         unschedule: ['async', 2, CALL_OPTIONS, 'tx.unschedule(queue, name)'],
         schedules: ['generator', 1, CALL_OPTIONS],
         work: ['async', 2, ['concurrency', 'signal', 'jobTimeoutMs', 'onError', 'ttlMs', 'label']],
@@ -106,13 +106,13 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
         get: ['asyncRead', 2, CALL_OPTIONS],
         list: ['generator', 1, [...CALL_OPTIONS, 'status', 'after']],
         deadLetters: ['generator', 1, CALL_OPTIONS],
-        retry: ['async', 2, CALL_OPTIONS, ''],
-        retryDeadLetters: ['async', 1, BATCH_OPTIONS, ''],
-        remove: ['async', 2, CALL_OPTIONS, ''],
-        removeDeadLetters: ['async', 1, BATCH_OPTIONS, ''],
-        purge: ['async', 1, [...BATCH_OPTIONS, 'status'], ''],
-        pause: ['async', 1, CALL_OPTIONS, ''],
-        resume: ['async', 1, CALL_OPTIONS, ''],
+        retry: ['async', 2, CALL_OPTIONS, NOT_IN_TRANSACT],
+        retryDeadLetters: ['async', 1, BATCH_OPTIONS, NOT_IN_TRANSACT],
+        remove: ['async', 2, CALL_OPTIONS, NOT_IN_TRANSACT],
+        removeDeadLetters: ['async', 1, BATCH_OPTIONS, NOT_IN_TRANSACT],
+        purge: ['async', 1, [...BATCH_OPTIONS, 'status'], NOT_IN_TRANSACT],
+        pause: ['async', 1, CALL_OPTIONS, NOT_IN_TRANSACT],
+        resume: ['async', 1, CALL_OPTIONS, NOT_IN_TRANSACT],
         isPaused: ['asyncRead', 1, CALL_OPTIONS],
       },
       (queue, method, replacement) => queue.#root.checkOutsideTransact(`queue.${method}`, replacement),
@@ -200,7 +200,7 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    */
   async schedule(name: string, spec: CronSpec, value: In, options: ScheduleOptions = {}): Promise<void> {
     const change = this[SCHEDULE_TARGET].upsert(name, spec, value, options);
-    await this.#named('schedule', options, (call) => this.#schedules.commit(change, call.begin({})));
+    await this.#named('schedule', options, (call) => this.#schedules.commit(change, call.begin()));
   }
 
   /**
@@ -213,7 +213,7 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    */
   async runSchedule(name: string, options: CallOptions = {}): Promise<PushResult> {
     return await this.#named('runSchedule', options, (call) =>
-      this.#schedules.run(checkScheduleName(name), call.begin({})),
+      this.#schedules.run(checkScheduleName(name), call.begin()),
     );
   }
 
@@ -226,7 +226,7 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    */
   async unschedule(name: string, options: CallOptions = {}): Promise<boolean> {
     return await this.#named('unschedule', options, (call) =>
-      this.#schedules.commit(this[SCHEDULE_TARGET].remove(name), call.begin({})),
+      this.#schedules.commit(this[SCHEDULE_TARGET].remove(name), call.begin()),
     );
   }
 
@@ -278,12 +278,12 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    * - `TOO_MANY_LEASES` if the client's principal has reached its lease quota.
    */
   async take(options: LockOptions = {}): Promise<Job<Out>> {
-    return await this.#named('take', {}, (call) => this.#take(call, options));
+    return await namedCall(this.#root, 'queue.take', this.#store.prefix, (call) => this.#take(call, options));
   }
 
   async #take(parent: Call, options: LockOptions): Promise<Job<Out>> {
     const { ttlMs, label, signal } = options;
-    const { call } = new Waiter(parent.waiting(options), this.#store.prefix);
+    const call = startWait(parent.waiting(options), this.#store.prefix);
     let job: Job<Out> | undefined;
     const taken = Promise.withResolvers<void>();
     // This worker stops at its first job, and lives until that has finished.

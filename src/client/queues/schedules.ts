@@ -56,7 +56,6 @@ interface NextJob {
 const PAGE_SCHEDULES = 100;
 /** How long a run is remembered, and so the largest difference between clocks that cannot repeat it. */
 const MAX_CLOCK_SKEW_MS = 600_000;
-
 const PENDING_STATUSES = ['delayed', 'waiting'] as const;
 
 export class QueueSchedules {

@@ -84,7 +84,7 @@ export class Call implements CallFields {
     this.deadline = fields.deadline;
   }
 
-  /** Checks the options, and applies those that are set. Each request has the whole timeout. */
+  /** Checks the options, and applies those that are set. Without `timeoutMs`, a deadline is inherited too. */
   with({ timeoutMs, signal }: CallOptions): Call {
     const call = signal === undefined ? this : new Call(this, { signal: checkSignal(signal) });
     return timeoutMs === undefined ? call : call.withTimeout(timeoutMs);
@@ -99,13 +99,13 @@ export class Call implements CallFields {
   }
 
   /** Like `with`, but all requests share the timeout, unless it is the client's. */
-  begin(options: CallOptions): Call {
+  begin(options: CallOptions = {}): Call {
     const call = this.with(options);
     return call.restartsOnProgress || call.deadline !== undefined ? call : call.start();
   }
 
   /** Like `with`, but inherits no timeout, and accepts `Infinity`. */
-  waiting({ timeoutMs = Infinity, signal }: CallOptions): Call {
+  waiting({ timeoutMs = Infinity, signal }: CallOptions = {}): Call {
     return this.with({ signal }).#withTimeout(timeoutMs === Infinity ? timeoutMs : checkTimeout(timeoutMs));
   }
 

@@ -332,9 +332,18 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
     while (this.#end === null) {
       this.#loading = new Map();
       this.#requestedAt = this.#root.driver.instant();
-      const [parent, timeoutMs] = this.#entries === null ? [this.#root, fillMs] : [this.#root.untraced()];
-      const options = { from: 'snapshot', progress: this.#confirmMs, timeoutMs } as const;
-      this.#watch = new Watch(parent, this.#view, this.#range, options);
+      const isReload = this.#entries !== null;
+      const options = {
+        from: 'snapshot',
+        progress: this.#confirmMs,
+        timeoutMs: isReload ? Infinity : fillMs,
+      } as const;
+      this.#watch = new Watch(
+        isReload ? this.#root.untraced() : this.#root,
+        this.#view,
+        this.#range,
+        options,
+      );
       try {
         for await (const batch of this.#watch) this.#applyBatch(batch);
         // Closing a client deletes its leased keys. A loop over `changes` that this has woken can still read

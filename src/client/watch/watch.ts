@@ -169,7 +169,7 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
 
   async #beginSnapshot(plan: ResolvedWatchParams): Promise<StartedWatch> {
     // The watch has started with the first page. Later pages, which name its revision, wait through outages.
-    const unlimited = plan.call.waiting({});
+    const unlimited = plan.call.waiting();
     const rest = fetchPages({
       range: plan.range,
       hidden: plan.hidden,

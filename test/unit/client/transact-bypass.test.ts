@@ -1,4 +1,5 @@
 import { once } from 'node:events';
+import { Readable } from 'node:stream';
 import { expect, expectTypeOf, test } from 'vitest';
 
 import { importKeys } from '../../../src/client/import/index.ts';
@@ -129,6 +130,15 @@ test('concurrent code, and code that outlives the function, are unaffected', asy
       stop.abort();
       await late.written;
     });
+  });
+});
+
+test('a stream over a scan belongs to the place that reads it, not to the one that creates it', async () => {
+  await withStore(async (db) => {
+    const toStream = () => Readable.from(db.scan({ prefix: '' }));
+    const outer = toStream();
+    await expect(db.transact(() => outer.toArray())).rejects.toMatchObject(BYPASS);
+    expect(await (await db.transact(toStream)).toArray()).toEqual([]);
   });
 });
 

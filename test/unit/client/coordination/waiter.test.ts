@@ -5,7 +5,7 @@ import { QuorateError } from '../../../../src/client/index.ts';
 import { Call } from '../../../../src/client/requests/call.ts';
 import { EngineDriver } from '../../../../src/client/requests/driver.ts';
 
-test('an overload error that arrives late does not extend the waiting time of the caller', async () => {
+test('neither a late overload error nor a late response extends the waiting time of the caller', async () => {
   let now = 0;
   const platform = {
     openSocket: () => ({ send: () => {}, close: () => {} }),
@@ -29,4 +29,7 @@ test('an overload error that arrives late does not extend the waiting time of th
   });
   await expect(rejected).rejects.toMatchObject({ code: 'OVERLOADED' });
   expect(now).toBe(300);
+  await expect(waiter.retry(async () => 'a response that has arrived')).rejects.toMatchObject({
+    code: 'TIMEOUT',
+  });
 });
