@@ -79,7 +79,8 @@ export const corruptedVote: Scenario = {
   ...usual,
   row: 41,
   name: "a bit flips in a follower's stored term and vote",
-  guarantee: 'the follower detects the corruption at startup and rejoins automatically',
+  guarantee:
+    'the follower detects the corruption at startup, and serves requests within 10000 ms without an operator',
   needs,
   run: (context) => corruptAndRestart(context, { corruption: flipInVote, says: 'the hard state' }),
 };
@@ -151,7 +152,7 @@ export const snapshotInterrupted: Scenario = {
 export const compactionUnderReads: Scenario = {
   ...usual,
   row: 54,
-  name: 'a follower compacts its Raft log while serving reads',
+  name: 'a follower takes a snapshot and compacts its Raft log under load',
   guarantee: 'writes stall for at most 600 ms',
   needs,
   load,

@@ -85,7 +85,7 @@ export const leasesUnderAll: Scenario = {
   row: 64,
   // Guarantees: LEASE-1
   name: 'three faults in turn hit whichever node leads: a kill and restart, a pause, and a one-hour wall clock jump; the sequence runs twice',
-  guarantee: `${EXPIRY_GUARANTEE}; for a lease that spans several failovers, each one after the first adds 1200 ms to that limit`,
+  guarantee: `${EXPIRY_GUARANTEE}; that limit grows by 1200 ms for each failover after the first that a lease spans`,
   nodes: 3,
   needs: ['kill9', 'restart', 'pause', 'resume', 'clockJump'],
   minOperations: 200,

@@ -100,7 +100,7 @@ export const narrow: Scenario = {
 
 export const late: Scenario = {
   row: 24,
-  name: `delayed peer messages arrive after their connection has timed out, ${REPLAYS} times`,
+  name: `the peer messages of one node are held back until its connections time out, and are then released, ${REPLAYS} times`,
   guarantee: 'no write is applied twice or out of order',
   nodes: 3,
   needs: ['isolate'],

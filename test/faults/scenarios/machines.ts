@@ -117,7 +117,7 @@ function isPut({ operation }: Recorded): boolean {
 export const syncFails: Scenario = {
   row: 32,
   name: 'fsync fails with EIO on the leader',
-  guarantee: `the leader exits with code ${EXIT_UNHEALTHY}; writes resume within 1800 ms`,
+  guarantee: `the leader exits with code ${EXIT_UNHEALTHY} (unhealthy); writes resume within 1800 ms`,
   nodes: 3,
   needs: ['failSync', 'restart'],
   minOperations: 60,

@@ -89,7 +89,7 @@ export const stalledWatcher: Scenario = {
 
 export const idleWatchers: Scenario = {
   row: 56,
-  name: `${CONNECTIONS} idle connections hold ${CONNECTIONS * WATCHES_EACH} watches on one follower`,
+  name: `${CONNECTIONS} idle connections to one follower hold ${WATCHES_EACH} watches each`,
   guarantee: `at most ${MAX_KIB_EACH} KiB of memory per connection; each watch receives exactly its key's events; writes stall for at most 600 ms`,
   nodes: 3,
   needs: [],

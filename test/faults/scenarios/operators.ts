@@ -72,7 +72,7 @@ export const nodeTwice: Scenario = {
 
 export const wrongCluster: Scenario = {
   row: 47,
-  name: 'a node starts with the wrong cluster name',
+  name: 'a follower restarts with the wrong cluster name',
   guarantee: 'its peers reject it with WRONG_CLUSTER; no leader change',
   nodes: 3,
   needs: ['wipe', 'kill9'],
@@ -98,7 +98,7 @@ export const wrongCluster: Scenario = {
 export const settingMismatches: Scenario = {
   row: 48,
   name: 'a follower restarts with a different election timeout',
-  guarantee: 'the follower serves requests, and every node reports the mismatched setting',
+  guarantee: 'the follower serves requests, and the status of every node lists the mismatched setting',
   nodes: 3,
   needs: ['stop', 'restart'],
   minOperations: 30,

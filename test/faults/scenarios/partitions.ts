@@ -126,7 +126,7 @@ export const leaderOutboundBlocked: Scenario = {
 
 export const bridged: Scenario = {
   row: 15,
-  name: 'partial partition: two pairs of nodes cannot reach each other, but the fifth node reaches both pairs',
+  name: 'partial partition: two pairs of nodes, one of which includes the leader, cannot reach each other; the fifth node reaches both pairs',
   guarantee: 'writes resume within 3000 ms; at most one leader change',
   nodes: 5,
   needs: ['bridge'],
@@ -149,7 +149,8 @@ export const bridged: Scenario = {
 export const inRing: Scenario = {
   row: 16,
   name: 'partial partition: each node reaches only its two neighbors in a ring',
-  guarantee: 'writes resume within 3000 ms; the leader is then stable',
+  guarantee:
+    'writes resume within 3000 ms; at most two leader changes, and none later than 600 ms after writes resume',
   nodes: 5,
   needs: ['ring'],
   minOperations: 60,

@@ -116,7 +116,8 @@ export const crashLoop: Scenario = {
 export const rollingRestart: Scenario = {
   row: 51,
   name: 'rolling restart with SIGTERM',
-  guarantee: 'no request fails for clients that can switch nodes; writes stall for at most 500 ms',
+  guarantee:
+    'no request fails, except for clients that are pinned to one node; writes stall for at most 500 ms',
   nodes: 3,
   needs: ['stop', 'restart'],
   minOperations: 60,
