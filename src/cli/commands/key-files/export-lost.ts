@@ -7,6 +7,7 @@
  *   {"end":true}
  *
  * No command applies this file, because the log does not record what a write was computed from.
+ * Conditional writes would not help: they cannot restore transactions that share a counter, for example.
  * docs/operate/disaster-recovery.md defines the fields.
  */
 import { readdir } from 'node:fs/promises';

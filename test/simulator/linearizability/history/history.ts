@@ -1,8 +1,7 @@
 /**
  * A history is the list of operations that clients performed, and the input of the linearizability checkers.
  * Each operation has a call time, taken before sending, and a return time, taken after the response. All
- * times come from one clock. The simulator, the container tests or any other program can record a history
- * (docs/internals/simulator.md).
+ * times come from one clock. The simulator, the container tests or any other program can record a history.
  *
  * - The store must be empty at the start, which the checkers cannot verify.
  * - Session operations cannot be part of a history; `auditSessions` tests them instead.
