@@ -1,5 +1,6 @@
 import { invalidArgumentError } from '../wire/errors.ts';
 import {
+  allowsDiscovery,
   credentialsFromUrl,
   DEFAULT_ENDPOINTS,
   formatEndpoint,
@@ -22,6 +23,7 @@ export async function connectWithPlatform(
   const { timeoutMs, signal, lazy, tls, accessToken, login, ...engine } = checkConnectOptions(
     options,
     credentialsFromUrl(checkUrl(url)),
+    allowsDiscovery(url),
   );
   const seeds = new Set(parseEndpoints(stripUrlCredentials(url)).map(formatEndpoint));
   // Use TLS whenever a certificate or an access token is given, so that a token is never sent in plain text.

@@ -7,7 +7,12 @@ import { buildClusterReport, currentMembers, NO_RESPONSE } from '../../health/re
 import { isProxyError } from '../../network/proxy-failures.ts';
 import { TLS_UNSUPPORTED } from '../../network/tls-failures.ts';
 import { errorWithHint, QuorateError } from '../../wire/errors.ts';
-import { describeFailures, formatEndpoint, parseEndpoints } from '../../wire/names/endpoints.ts';
+import {
+  allowsDiscovery,
+  describeFailures,
+  formatEndpoint,
+  parseEndpoints,
+} from '../../wire/names/endpoints.ts';
 import { findRecoveredCluster, type Lineage } from '../../wire/names/lineage.ts';
 import { type ConnectionSettings, isSecure, sendsPlaintextPassword } from './connection.ts';
 import { nodeClient } from './node-client.ts';
@@ -174,6 +179,7 @@ export async function withIndirectStatuses(
     return report.nodes.find(({ status }) => status !== null && isConnectedTo(status, node.id))?.client;
   };
   const lastAddressOf = (node: NodeReport): string | undefined => {
+    if (!allowsDiscovery(connection.endpoints)) return undefined;
     const address = currentMembers(report).find(({ id }) => id === node.id)?.lastClient;
     return node.client !== '' || listEndpoints(connection).includes(address ?? '') ? undefined : address;
   };
@@ -230,14 +236,15 @@ export async function fetchAllStatuses(
   more: readonly string[] = [],
 ): Promise<readonly StatusResult[]> {
   const asked = new Map<string, StatusResult>();
-  let next = [...listEndpoints(connection), ...more];
+  const discovers = allowsDiscovery(connection.endpoints);
+  let next = [...listEndpoints(connection), ...(discovers ? more : [])];
   while (next.length > 0) {
     const responses = await Promise.all(
       [...new Set(next)].map((client) => fetchNodeStatus(connection, client, timeoutMs)),
     );
     for (const response of responses) asked.set(response.client, response);
     const named = responses.flatMap(({ status }) => status?.members ?? []).map(({ client }) => client);
-    next = named.filter((client) => client !== '' && !asked.has(client));
+    next = named.filter((client) => discovers && client !== '' && !asked.has(client));
   }
   const results = [...asked.values()];
   // If a node has responded although its own certificate is not trusted, a proxy terminates TLS. The members'

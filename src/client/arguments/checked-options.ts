@@ -197,7 +197,11 @@ export interface CheckedConnectOptions {
 }
 
 /** `urlLogin` is the `NAME` or `NAME:PASSWORD` of the URL. */
-export function checkConnectOptions(options: ConnectOptions, urlLogin?: string): CheckedConnectOptions {
+export function checkConnectOptions(
+  options: ConnectOptions,
+  urlLogin?: string,
+  urlAllowsDiscovery = true,
+): CheckedConnectOptions {
   checkOptionNames(CONNECT_OPTIONS, options);
   const clientName = options.clientName ?? CLIENT_NAME;
   if (typeof clientName !== 'string' || clientName.length > MAX_NAME_LENGTH) {
@@ -215,7 +219,7 @@ export function checkConnectOptions(options: ConnectOptions, urlLogin?: string):
     accessToken: checkAccessToken(options.accessToken),
     login: checkLogin(withUrlLogin(options, urlLogin)),
     lazy: checkBoolean('lazy', options.lazy, false),
-    discover: checkBoolean('discover', options.discover, true),
+    discover: checkBoolean('discover', options.discover, urlAllowsDiscovery),
     retry: checkBoolean('retry', options.retry, true),
     sessions: checkBoolean('sessions', options.sessions, true),
     clusterId,

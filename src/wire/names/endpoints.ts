@@ -20,6 +20,13 @@ export function hasTlsScheme(url: string): boolean {
   return url.startsWith(SECURE_SCHEME);
 }
 
+/** Ends a URL whose client may use only the addresses in it. It is the only parameter of a URL. */
+export const NO_DISCOVERY = '?discover=false';
+
+export function allowsDiscovery(url: string): boolean {
+  return !url.endsWith(NO_DISCOVERY);
+}
+
 /**
  * The scheme and the login of a URL. The login extends to the last @, so that no part of a password counts as
  * a host.
@@ -53,14 +60,14 @@ const WITH_PATH = /^([^/]+)((?:\/[\w.~%:+-]+)*)\/?$/u;
  */
 export function parseEndpoints(url: string): readonly Endpoint[] {
   const scheme = [SCHEME, SECURE_SCHEME].find((each) => url.startsWith(each));
-  const list = scheme === undefined ? url : url.slice(scheme.length);
+  const list = url.slice(scheme?.length, allowsDiscovery(url) ? undefined : -NO_DISCOVERY.length);
   const [other] = /^[a-z]+:\/\//u.exec(list) ?? [];
   if (other !== undefined) {
     throw invalidArgumentError(`unsupported URL scheme ${other}; use ${SCHEME}, or ${SECURE_SCHEME} for TLS`);
   }
   if (/[@?=]/u.test(list)) {
     throw invalidArgumentError(
-      `URL parameters are not supported; specify credentials as ${SCHEME}NAME:PASSWORD@HOST`,
+      `the only URL parameter is ${NO_DISCOVERY}; specify credentials as ${SCHEME}NAME:PASSWORD@HOST`,
     );
   }
   return list.split(',').map((part) => {

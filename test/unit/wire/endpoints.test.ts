@@ -17,6 +17,7 @@ describe('a quorate:// URL', () => {
     ['quorate://[::1]:7410,[fe80::1]', ['[::1]:7410', '[fe80::1]:7400']],
     ['quorate://n1.orders.internal , n2', ['n1.orders.internal:7400', 'n2:7400']],
     ['quorates://a:443/kv/,[::1]/n/2,c', ['a:443/kv', '[::1]:7400/n/2', 'c:7400']],
+    ['quorate://a,b:1/kv/?discover=false', ['a:7400', 'b:1/kv']],
     ['127.0.0.1:7410,b', ['127.0.0.1:7410', 'b:7400']],
   ])('%s names its endpoints', (url, expected) => {
     expect(parseEndpoints(url).map(formatEndpoint)).toEqual(expected);
@@ -43,6 +44,9 @@ describe('a quorate:// URL', () => {
     'quorate://a/path#x',
     'quorate:///path',
     'quorate://a?x=1',
+    'quorate://a?discover=no',
+    'quorate://a?discover=false,b',
+    'quorate://?discover=false',
     'quorate://a b',
     'quorate://10.0.0.256:7400',
     'quorate://node.1:7400',
