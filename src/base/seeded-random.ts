@@ -35,6 +35,12 @@ export class RandomSource {
   }
 }
 
+/** Returns the items in random order. */
+export function shuffled<T>(items: readonly T[], random: RandomStream): T[] {
+  const left = [...items];
+  return items.flatMap(() => left.splice(random.below(left.length), 1));
+}
+
 class CountedStream implements RandomStream {
   readonly #key: number;
   readonly #salt: number;

@@ -1,5 +1,6 @@
 /** Generates a scenario from a seed. */
 
+import { shuffled as inRandomOrder } from '../../../src/base/seeded-random.ts';
 import type { RandomStream } from '../../simulator/kernel/random.ts';
 import { RandomSource } from '../../simulator/kernel/random.ts';
 import type { Capabilities } from '../../support/faults/faultable-cluster.ts';
@@ -68,10 +69,7 @@ export function drawInjection(random: RandomStream, kind: FaultKind, nodes: numb
 }
 
 export function shuffled(random: RandomStream, count: number): readonly number[] {
-  const left = Array.from({ length: count }, (_, place) => place);
-  const order: number[] = [];
-  while (left.length > 0) order.push(...left.splice(random.below(left.length), 1));
-  return order;
+  return inRandomOrder([...Array(count).keys()], random);
 }
 
 /** Describes the plan, with one line per fault. */
