@@ -190,6 +190,8 @@ export interface NodeLoopOptions {
   readonly maxProposedBytes: number;
   readonly history: HistoryRetention;
   readonly preserveTtls?: boolean;
+  /** See `NodeHost.extraPauseMs`. */
+  readonly extraPauseMs?: (() => Millis) | undefined;
   /**
    * The highest cluster time in the stored log and in the restored state. Cluster time is the timestamp, in
    * milliseconds, that the leader writes into each log entry.

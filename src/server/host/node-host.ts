@@ -103,6 +103,11 @@ export interface NodeHost {
   readonly scrubPace?: ScrubSchedule;
   /** A channel on which each completed request is published, as long as the channel has subscribers. */
   readonly requests?: RequestDiagnosticsChannel;
+  /**
+   * Returns a time that the leader's next entry reports as a pause, beyond the measured one. A test cluster
+   * advances TTLs with it.
+   */
+  readonly extraPauseMs?: () => Millis;
   /** Observes the runtime, for tests and the simulator. */
   readonly tap?: LoopObserver;
 }

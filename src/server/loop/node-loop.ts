@@ -125,6 +125,7 @@ export class NodeLoop {
       featureLevel: () => deps.peers.members.level,
       timeOfDay: (at) => deps.peers.clocks.boundsAt(at, raft.membership),
       preservesTtls: options.preserveTtls === true,
+      extraPauseMs: options.extraPauseMs,
     });
     this.#grace = new FleetGrace(() => this.#countClients(), now);
     this.#outages = new OutageTracker(

@@ -31,7 +31,7 @@ export function buildRaftOptions({ self }: RuntimeStores, { settings, host, log 
 export function buildLoopOptions(
   settings: NodeSettings,
   { self, genesis, log, restored }: RuntimeStores,
-  { tap, runtimeTuning: changes }: NodeHost,
+  { tap, extraPauseMs, runtimeTuning: changes }: NodeHost,
   meters: NodeMetrics,
 ): NodeLoopOptions {
   const { maxEntryBytes, minOpenLimit, initialOpenLimit, maxProposedBytes, maxOpenRequestBytes } =
@@ -51,6 +51,7 @@ export function buildLoopOptions(
     maxOpenRequestBytes,
     history: settings.history,
     preserveTtls: settings.preserveTtls,
+    extraPauseMs,
     clusterTimeMs: Math.max(log.clusterTimeMs, restored.machine.clusterTimeMs),
     restored: restored.last,
     heartbeatMs: settings.heartbeatMs,

@@ -25,6 +25,8 @@ interface RealTimeRecorderParts {
   readonly timeOfDay: (now: Millis) => TimeOfDayBounds | null;
   /** The setting `preserveTtls`, with which no entry reports a pause. */
   readonly preservesTtls: boolean;
+  /** See `NodeHost.extraPauseMs`. */
+  readonly extraPauseMs?: (() => Millis) | undefined;
 }
 
 interface StampedEntry {
@@ -58,7 +60,9 @@ export class RealTimeRecorder {
     const level = this.#parts.featureLevel();
     if (level < LEVEL_0_4) return undefined;
     const timeOfDay = this.#parts.timeOfDay(now);
-    const pausedMs = this.#parts.preservesTtls ? 0 : this.#pausedMs(now, stamp, timeOfDay);
+    let pausedMs = this.#parts.preservesTtls ? 0 : this.#pausedMs(now, stamp, timeOfDay);
+    // Without bounds for the time of day, the extra pause would advance `runAt` too.
+    if (pausedMs !== null && timeOfDay !== null) pausedMs += this.#parts.extraPauseMs?.() ?? 0;
     return { rules: level < LEVEL_0_5 ? '0.4' : '0.5', realTime: { pausedMs, timeOfDay } };
   }
 
@@ -101,12 +105,12 @@ export class RealTimeRecorder {
     }
   }
 
-  /** Whether the log lacks this leader's first entry, or has another time of day than `realTime`. */
+  /** Whether the log lacks this leader's first entry or an extra pause, or has another time of day than `realTime`. */
   isEntryDue(now: Millis, { timeOfDay }: RealTime): boolean {
     const previous = this.#previous;
     if (previous?.term !== this.#ownTerm) return true;
     if (timeOfDay === null) return false;
-    if (previous.timeOfDay === null) return true;
+    if (previous.timeOfDay === null || (this.#parts.extraPauseMs?.() ?? 0) > 0) return true;
     const elapsedMs = now - previous.stampedAt;
     return (
       Math.abs(timeOfDay.earliestMs - previous.timeOfDay.earliestMs - elapsedMs) >= MIN_CLOCK_JUMP_MS ||
