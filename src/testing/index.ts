@@ -5,10 +5,18 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
 export type {
+  ChaosFault,
+  ChaosOptions,
+  ChaosReport,
   ContainerCluster,
   ContainerClusterOptions,
+  ContainerNetwork,
+  InProcessCluster,
+  PartitionGroup,
+  StartedContainer,
   TestCluster,
   TestClusterOptions,
+  TestLink,
   TestNode,
   TestSettings,
 } from './cluster/contract.ts';

@@ -6,8 +6,11 @@ import { pollUntil } from '../../base/wait.ts';
 import { withCallerStack } from '../../client/arguments/caller-stack.ts';
 import { checkArgumentCount, checkNoOptions, isIterationCall } from '../../input/extra-arguments.ts';
 import { errorWithHint, invalidArgumentError, QuorateError } from '../../wire/errors.ts';
-import type { Backend, Member, NodeState, Reachability } from './backend.ts';
-import type { TestCluster, TestNode } from './contract.ts';
+import { NO_DISCOVERY } from '../../wire/names/endpoints.ts';
+import type { Backend, Host, Link, Member, NodeState, Reachability } from './backend.ts';
+import { Chaos } from './chaos.ts';
+import type { TestCluster, TestLink, TestNode } from './contract.ts';
+import { checkDuration } from './options.ts';
 import { settleAll } from './settle-all.ts';
 
 /**
@@ -16,16 +19,23 @@ import { settleAll } from './settle-all.ts';
  */
 const ELECTION_LIMIT_MS = 30_000;
 
+/** Its `partition` checks each argument itself, so it has the signatures of both kinds of cluster. */
+type PublicCluster = TestCluster & { partition(...groups: unknown[]): Promise<readonly TestNode[]> };
+
 export class Cluster<M extends Member> {
   readonly #backend: Backend<M>;
   readonly #members: readonly M[];
   readonly #nodes: ReadonlyMap<M, TestNode>;
   /** The isolated groups of the partition. The remaining nodes form one more group. */
-  #groups: readonly (readonly M[])[] = [];
+  #groups: readonly (readonly Host[])[] = [];
   #cutLinks: readonly { readonly from: string; readonly to: string }[] = [];
+  /** The open links, each with its public form. */
+  readonly #links = new Map<Link, TestLink>();
   /** Resolves when the latest call has finished. */
   #lastCall: Promise<unknown> = Promise.resolve();
   #closing: Promise<void> | null = null;
+  /** Stops the timer of `chaos`, which would keep the process running. */
+  readonly #closed = new AbortController();
 
   constructor(backend: Backend<M>) {
     this.#backend = backend;
@@ -33,29 +43,65 @@ export class Cluster<M extends Member> {
     this.#nodes = new Map(backend.members.map((member) => [member, testNodeOf(member)]));
   }
 
-  /** If this rejects, the caller must close the back end. */
-  async start(): Promise<TestCluster> {
+  /**
+   * Returns the public cluster, with the members in `own` that only this kind has. If this rejects, the caller
+   * must close the back end.
+   */
+  async start<Own extends object>(own: Own): Promise<PublicCluster & Own> {
     const members = this.#members;
     await settleAll(members.map((member) => member.start()));
     await this.#poll('bootstrapped a cluster', async () => (await this.#backend.bootstrap()) || undefined);
     await this.#leader();
-    return {
+    const cluster: PublicCluster & Own = {
+      ...own,
       url: `quorate://${members.map(({ clientAddress }) => clientAddress).join(',')}`,
       nodes: members.map((member) => this.#nodeOf(member)),
       leader: this.#clusterMethod(() => this.#inTurn(async () => this.#nodeOf(await this.#leader()))),
       killLeader: this.#clusterMethod(() => this.#inTurn(() => this.#killLeader())),
-      kill: this.nodeMethod((node) => this.memberOf(node).kill()),
-      restart: this.nodeMethod((node) => this.#restart([this.memberOf(node)])),
+      kill: this.method((node) => this.memberOf(node).kill()),
+      restart: this.method((node) => this.#restart([this.memberOf(node)])),
       partition: (...args: unknown[]) =>
         this.#inTurn(() => this.#partition(isIterationCall(args) ? [args[0]] : args)),
+      cutLink: this.method((from, to) => this.#cutLink(this.memberOf(from), this.memberOf(to))),
+      isolateClients: this.method((nodes) =>
+        this.#backend.isolateClients(nodes === undefined ? members : this.#membersOf(nodes)),
+      ),
+      link: this.#clusterMethod(() => this.#inTurn(() => this.#openLink())),
+      chaos: (...args: unknown[]) => chaos.run(args),
       heal: this.#clusterMethod(() => this.#inTurn(() => this.#heal())),
       close: this.#clusterMethod(() => this.close()),
       [Symbol.asyncDispose]: () => this.close(),
     };
+    const chaos = new Chaos(cluster, () => [...this.#links.values()], this.#closed.signal);
+    return cluster;
+  }
+
+  async #openLink(): Promise<TestLink> {
+    const link = await this.#backend.openLink();
+    const withOpenLink = (call: () => void): void => {
+      if (!this.#links.has(link)) throw new QuorateError('CLOSED', 'the link is closed');
+      call();
+    };
+    const fault = (call: () => void) => this.#clusterMethod(() => this.#inTurn(() => withOpenLink(call)));
+    const close = async (): Promise<void> => {
+      if (this.#links.delete(link)) await link.close();
+    };
+    const testLink: TestLink = {
+      url: `quorate://${link.addresses.join(',')}${NO_DISCOVERY}`,
+      addresses: link.addresses,
+      cut: fault(() => link.cut()),
+      delay: this.method((ms) => withOpenLink(() => link.delay(checkDuration('the delay', ms)))),
+      dropResponses: fault(() => link.dropResponses()),
+      heal: fault(() => link.heal()),
+      close: this.#clusterMethod(close),
+      [Symbol.asyncDispose]: close,
+    };
+    this.#links.set(link, testLink);
+    return testLink;
   }
 
   /** Returns a public method that runs `call` in turn, and rejects more arguments than `call` declares. */
-  nodeMethod(call: (...nodes: unknown[]) => Promise<void>): typeof call {
+  method(call: (...args: unknown[]) => Promise<void> | void): (...args: unknown[]) => Promise<void> {
     return async (...args) => {
       checkArgumentCount(args, call.length);
       await this.#inTurn(() => call(...args));
@@ -71,7 +117,7 @@ export class Cluster<M extends Member> {
     return async function () {
       checkNoOptions(arguments[0]);
       if ([arguments[0]].flat().some((node) => nodes.has(node))) {
-        throw invalidArgumentError('this method applies to the whole cluster, and does not accept a node');
+        throw invalidArgumentError('this method applies to all nodes, and does not accept one');
       }
       return await call();
     };
@@ -83,19 +129,20 @@ export class Cluster<M extends Member> {
    */
   close(): Promise<void> {
     this.#closing ??= this.#closeAfterCalls();
+    this.#closed.abort();
     return this.#closing;
   }
 
   async #closeAfterCalls(): Promise<void> {
     await this.#lastCall;
-    await this.#backend.close();
+    await settleAll([...[...this.#links.values()].map((link) => link.close()), this.#backend.close()]);
     this.#throwIfFailed();
   }
 
   /**
    * Runs a call after the earlier ones, so that a node is never started twice, or started during the close.
    */
-  #inTurn<T>(call: () => Promise<T>): Promise<T> {
+  #inTurn<T>(call: () => Promise<T> | T): Promise<T> {
     const result = this.#lastCall.then(() => {
       this.#throwIfUnusable();
       return call();
@@ -163,6 +210,18 @@ export class Cluster<M extends Member> {
     });
   }
 
+  /**
+   * Waits until `isDone` holds for the leader, whichever node that is by then. `majority` is the leader and the
+   * nodes that are connected to it. Call it only from a `method`.
+   */
+  async waitForLeader(goal: string, isDone: (leader: M, majority: readonly M[]) => boolean): Promise<void> {
+    await this.#poll(goal, async () => {
+      const leader = await this.#leader();
+      const { majority = [] } = this.#candidates.find(({ candidate }) => candidate === leader) ?? {};
+      return isDone(leader, majority) || undefined;
+    });
+  }
+
   /** Repeats `probe` until it returns a value. `goal` completes the sentence "the nodes have not". */
   async #poll<T>(goal: string, probe: () => Promise<T | undefined>): Promise<T> {
     const timing = { intervalMs: this.#backend.pollIntervalMs, timeoutMs: ELECTION_LIMIT_MS };
@@ -203,35 +262,45 @@ export class Cluster<M extends Member> {
   async #partition(given: readonly unknown[]): Promise<readonly TestNode[]> {
     this.#requireSeveralNodes('partition');
     const isDefault = given.length <= 1 && given[0] === undefined;
-    const groups = isDefault ? [[await this.#leader()]] : given.map((nodes) => this.membersOf(nodes));
-    const isolated = groups.flat();
-    const repeated = isolated.find((member, index) => isolated.indexOf(member) !== index);
-    if (repeated !== undefined) throw invalidArgumentError(`${repeated.id} is in more than one group`);
-    if (groups.some(({ length }) => length === 0 || length === this.#members.length)) {
+    const groups: readonly (readonly Host[])[] = isDefault
+      ? [[await this.#leader()]]
+      : await settleAll(given.map((it) => this.#groupOf(it)));
+    const isolated = groups.flat().map(({ id }) => id);
+    const repeated = isolated.find((id, index) => isolated.indexOf(id) !== index);
+    if (repeated !== undefined) throw invalidArgumentError(`${repeated} is in more than one group`);
+    if (groups.some((group) => group.length === 0 || this.#members.every((it) => group.includes(it)))) {
       const message = 'a group of a partition cannot be empty or contain all nodes';
       const hint = "specify one side: partition('n1'); heal() removes the partition";
       throw invalidArgumentError(message, hint);
     }
     this.#groups = groups;
-    await this.#backend.setLinks(this.#hears);
-    return isolated.map((member) => this.#nodeOf(member));
+    await this.#backend.setLinks(this.#hears, this.#groups.flat());
+    return isolated.flatMap((id) => [...this.#nodes.values()].filter((node) => node.id === id));
   }
 
-  /** Only for a back end that can block one direction of a link. */
-  async cutLink(from: M, to: M): Promise<void> {
+  /** Takes a node, a container of the application, or a list of them. */
+  async #groupOf(given: unknown): Promise<readonly Host[]> {
+    const find = async (each: unknown): Promise<Host> =>
+      (await this.#backend.findContainer?.(each)) ?? this.memberOf(each);
+    const hosts = await settleAll([given].flat().map(find));
+    return [...new Map(hosts.map((host) => [host.id, host])).values()];
+  }
+
+  async #cutLink(from: M, to: M): Promise<void> {
     if (from === to) {
       const hint = "specify the sender and the receiver: cutLink('n1', 'n2')";
       throw invalidArgumentError(`sender and receiver must differ, but both are ${from.id}`, hint);
     }
     this.#cutLinks = [...this.#cutLinks, { from: from.id, to: to.id }];
-    await this.#backend.setLinks(this.#hears);
+    await this.#backend.setLinks(this.#hears, this.#groups.flat());
   }
 
   async #heal(): Promise<void> {
     this.#groups = [];
     this.#cutLinks = [];
-    await this.#backend.setLinks(this.#hears);
-    await this.#backend.heal?.();
+    await this.#backend.setLinks(this.#hears, this.#groups.flat());
+    await this.#backend.heal();
+    for (const link of this.#links.keys()) link.heal();
     await this.#restart(this.#inState('down'));
   }
 
@@ -242,7 +311,7 @@ export class Cluster<M extends Member> {
   }
 
   /** Takes one node or a list of nodes. */
-  membersOf(nodes: unknown): readonly M[] {
+  #membersOf(nodes: unknown): readonly M[] {
     return [...new Set([nodes].flat().map((node) => this.memberOf(node)))];
   }
 
@@ -272,6 +341,6 @@ function testNodeOf(member: Member): TestNode {
   };
 }
 
-function idsOf(members: readonly Member[]): string {
+function idsOf(members: readonly Host[]): string {
   return members.map(({ id }) => id).join(', ');
 }

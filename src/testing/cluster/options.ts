@@ -1,7 +1,8 @@
-/** Checks the options of a test cluster. The table of settings checks the values in `settings`. */
+/** Checks the options and arguments of a test cluster. The table of settings checks the values in `settings`. */
 import { inspect } from 'node:util';
 
-import { errorWithHint, type QuorateError } from '../../wire/errors.ts';
+import { MAX_TIMER_MS } from '../../base/clock.ts';
+import { errorWithHint, invalidArgumentError, type QuorateError } from '../../wire/errors.ts';
 import {
   type ContainerClusterOptions,
   RESERVED_SETTINGS,
@@ -57,8 +58,18 @@ export function checkOptions(
   return { ids, image, settings: { ...settings, logLevel, diskReserveBytes, allowedOrigins } };
 }
 
+/** Throws INVALID_ARGUMENT unless `value` is a number of milliseconds from 0 to `maxMs`. */
+export function checkDuration(name: string, value: unknown, maxMs = MAX_TIMER_MS): number {
+  if (typeof value === 'number' && value >= 0 && value <= maxMs) return value;
+  throw invalidArgumentError(`${name} is ${inspect(value)}; allowed: milliseconds from 0 to ${maxMs}`);
+}
+
+export function isPlainObject(value: unknown): value is object {
+  return Object.prototype.toString.call(value) === '[object Object]';
+}
+
 function requireObject(name: string, value: unknown, hint: string): void {
-  if (Object.prototype.toString.call(value) !== '[object Object]') {
+  if (!isPlainObject(value)) {
     throw optionError(`${name} is ${inspect(value)}; allowed: an object`, hint);
   }
 }

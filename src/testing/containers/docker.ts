@@ -67,10 +67,21 @@ export async function removeScope(docker: Docker, scope: string): Promise<number
   const containers = await docker.listContainers({ all: true, filters });
   await settleAll(containers.map(({ Id }) => docker.getContainer(Id).remove({ force: true, v: true })));
   const networks = await docker.listNetworks({ filters });
-  await settleAll(networks.map(({ Id }) => docker.getNetwork(Id).remove()));
+  await settleAll(networks.map(({ Id }) => removeNetwork(docker, Id)));
   // By name: if a container is created after its volume was removed, the engine makes the volume again
   // without a label.
   const volumes = (await docker.listVolumes({ filters: { name: [scope] } })).Volumes ?? [];
   await settleAll(volumes.map(({ Name }) => docker.getVolume(Name).remove()));
   return containers.length + networks.length + volumes.length;
+}
+
+/** Disconnects the application's containers, which would prevent the removal. They belong to the test. */
+async function removeNetwork(docker: Docker, id: string): Promise<void> {
+  const network = docker.getNetwork(id);
+  const { Containers: attached = {} } = await network.inspect();
+  // The test may be stopping a container right now. If one stays connected, the removal reports it.
+  await Promise.allSettled(
+    Object.keys(attached).map((Container) => network.disconnect({ Container, Force: true })),
+  );
+  await network.remove();
 }

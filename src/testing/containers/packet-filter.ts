@@ -27,6 +27,9 @@ export const DROP: LinkCondition = { kind: 'drop' };
 /** What is dropped between a node and its clients. */
 export type ClientPacketLoss = 'nothing' | 'responses' | 'everything';
 
+/** A container of the application, by its addresses in the cluster's network. */
+export type ClientAddresses = Pick<Pod, 'address' | 'mac'>;
+
 export interface TrafficCounters {
   readonly passedBytes: number;
   readonly stoppedBytes: number;
@@ -62,9 +65,13 @@ export class PacketFilter {
     await this.#pod.run('nft', ['-f', '-'], tableOf(peers));
   }
 
-  /** Replaces all rules at once. */
-  async hear(from: readonly HeardFrom[], clientLoss: ClientPacketLoss): Promise<void> {
-    await this.#pod.run('nft', ['-f', '-'], rulesOf(from, clientLoss));
+  /** Replaces all rules at once. No packet passes between this host and the `blocked` clients. */
+  async hear(
+    from: readonly HeardFrom[],
+    clientLoss: ClientPacketLoss,
+    blocked: readonly ClientAddresses[],
+  ): Promise<void> {
+    await this.#pod.run('nft', ['-f', '-'], rulesOf(from, clientLoss, blocked));
   }
 
   /** Returns the counters by the name of the peer. */
@@ -103,12 +110,20 @@ function tableOf(peers: readonly string[]): string {
   ]);
 }
 
-function rulesOf(from: readonly HeardFrom[], clientLoss: ClientPacketLoss): string {
+function rulesOf(
+  from: readonly HeardFrom[],
+  clientLoss: ClientPacketLoss,
+  blocked: readonly ClientAddresses[],
+): string {
   return lines([
     `flush chain ${TABLE} hears`,
     `flush chain ${TABLE} answers`,
     ...from.flatMap(rulesFor),
     ...clientRules(clientLoss),
+    ...blocked.flatMap(({ address, mac }) => [
+      `add rule ${TABLE} hears ether saddr ${mac} drop`,
+      `add rule ${TABLE} answers ip daddr ${address} drop`,
+    ]),
   ]);
 }
 

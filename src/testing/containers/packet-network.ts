@@ -1,7 +1,7 @@
 /** All packet filters of a cluster, with the condition and the counters of each link. */
 import { systemClock } from '../../base/system-clock.ts';
 import type { Reachability } from '../cluster/backend.ts';
-import type { ClientPacketLoss, LinkCondition, TrafficCounters } from './packet-filter.ts';
+import type { ClientAddresses, ClientPacketLoss, LinkCondition, TrafficCounters } from './packet-filter.ts';
 import { DROP, PASS, PacketFilter, RESPONSES_COUNTER_NAME, ZERO_COUNTERS } from './packet-filter.ts';
 import type { Pod } from './pod.ts';
 
@@ -30,6 +30,7 @@ interface Host {
   /** The number of reset connections by peer. */
   readonly cuts: Map<string, number>;
   clientLoss: ClientPacketLoss;
+  blockedClients: readonly ClientAddresses[];
 }
 
 export class PacketNetwork {
@@ -53,9 +54,10 @@ export class PacketNetwork {
     await this.#apply(hosts);
   }
 
-  /** Sets every link between nodes: open if `hears` returns true, otherwise closed. */
-  async shape(hears: Reachability): Promise<void> {
+  /** Sets every link between nodes, and to these clients: open if `hears` returns true, otherwise closed. */
+  async shape(hears: Reachability, clients: readonly (NodeName & ClientAddresses)[] = []): Promise<void> {
     for (const host of this.#hosts.values()) {
+      host.blockedClients = clients.filter(({ id }) => !hears(host.id, id));
       for (const from of this.#peersOf(host)) {
         host.conditions.set(from.id, hears(host.id, from.id) ? PASS : DROP);
       }
@@ -134,6 +136,7 @@ export class PacketNetwork {
     for (const host of hosts) {
       host.conditions.clear();
       host.clientLoss = 'nothing';
+      host.blockedClients = [];
       for (const id of host.halfOpen) await this.#reset(host, this.#host({ id }));
       host.halfOpen.clear();
     }
@@ -177,7 +180,7 @@ export class PacketNetwork {
     const from = this.#peersOf(host).map(({ id, mac }) => {
       return { peer: id, mac, condition: host.conditions.get(id) ?? PASS };
     });
-    await host.filter.hear(from, host.clientLoss);
+    await host.filter.hear(from, host.clientLoss, host.blockedClients);
   }
 
   async #reset(host: Host, peer: Host): Promise<void> {
@@ -217,5 +220,6 @@ function hostOf(id: string, pod: Pod): Host {
     halfOpen: new Set(),
     cuts: new Map(),
     clientLoss: 'nothing',
+    blockedClients: [],
   };
 }

@@ -4,15 +4,18 @@ import { messageOf } from '../../base/thrown.ts';
 import { checkArgumentCount } from '../../input/extra-arguments.ts';
 import { resolveSettings } from '../../server/config/resolve.ts';
 import { QuorateError } from '../../wire/errors.ts';
+import { NO_DISCOVERY } from '../../wire/names/endpoints.ts';
 import type { Backend } from '../cluster/backend.ts';
 import { Cluster } from '../cluster/cluster.ts';
 import type { ContainerCluster, ContainerClusterOptions, TestSettings } from '../cluster/contract.ts';
 import { checkOptions } from '../cluster/options.ts';
 import { settleAll } from '../cluster/settle-all.ts';
+import { openLink } from '../in-process/link.ts';
+import { AppContainer } from './app-container.ts';
 import { Deployment } from './deployment.ts';
 import { unavailableError } from './docker.ts';
 import { ContainerMember } from './member.ts';
-import { DATA_DIRECTORY, SETTINGS_FILE } from './node-command.ts';
+import { CLIENT_PORT, DATA_DIRECTORY, SETTINGS_FILE } from './node-command.ts';
 
 /**
  * Starts a cluster in Docker containers, and resolves when all nodes are ready. It requires a running Docker
@@ -54,7 +57,18 @@ export async function startContainerCluster(
 async function startNodes(deployment: Deployment, settings: TestSettings): Promise<ContainerCluster> {
   const backend = backendOf(deployment, settings);
   const cluster = new Cluster(backend);
-  const started = await cluster.start().catch((cause: unknown) => {
+  const addresses = [...deployment.pods.values()].map(({ name }) => `${name}:${CLIENT_PORT}`);
+  const own = {
+    // The nodes advertise their published ports, which a container cannot reach.
+    network: {
+      name: deployment.engine.scope,
+      url: `quorate://${addresses.join(',')}${NO_DISCOVERY}`,
+      addresses,
+    },
+    pause: cluster.method((node) => cluster.memberOf(node).pause()),
+    resume: cluster.method((node) => cluster.memberOf(node).resume()),
+  };
+  return await cluster.start(own).catch((cause: unknown) => {
     if (!QuorateError.is(cause) || cause.code !== 'TIMEOUT') throw cause;
     const problems = backend.members.flatMap(({ lastProblem }) => lastProblem ?? []);
     if (problems.length === 0) throw cause;
@@ -62,15 +76,6 @@ async function startNodes(deployment: Deployment, settings: TestSettings): Promi
       "containers must be able to reach each other, and this process must be able to reach their published ports. If it runs in a container, set TESTCONTAINERS_HOST_OVERRIDE to the address of Docker's host";
     throw unavailableError(`${cause.message} (${problems.join('; ')})`, advice, cause);
   });
-  return {
-    ...started,
-    cutLink: cluster.nodeMethod((from, to) => cluster.cutLink(cluster.memberOf(from), cluster.memberOf(to))),
-    isolateClients: cluster.nodeMethod((nodes) =>
-      deployment.network.isolateClients(nodes === undefined ? backend.members : cluster.membersOf(nodes)),
-    ),
-    pause: cluster.nodeMethod((node) => cluster.memberOf(node).pause()),
-    resume: cluster.nodeMethod((node) => cluster.memberOf(node).resume()),
-  };
 }
 
 function backendOf(deployment: Deployment, settings: TestSettings): Backend<ContainerMember> {
@@ -87,7 +92,14 @@ function backendOf(deployment: Deployment, settings: TestSettings): Backend<Cont
     members,
     pollIntervalMs: 50,
     bootstrap: async () => (await members[0]?.bootstrap()) ?? false,
-    setLinks: (hears) => network.shape(hears),
+    setLinks: (hears, isolated) =>
+      network.shape(
+        hears,
+        isolated.filter((host) => host instanceof AppContainer),
+      ),
+    findContainer: (given) => AppContainer.find(deployment.engine, given),
+    isolateClients: (isolated) => network.isolateClients(isolated),
+    openLink: () => openLink(members),
     async heal() {
       await settleAll([network.isolateClients([]), ...members.map((member) => member.resume())]);
     },

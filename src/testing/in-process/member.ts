@@ -1,10 +1,12 @@
 /** One node of a test cluster, through its kills and restarts. */
+import type { Millis } from '../../base/clock.ts';
 import { FREE_PORT } from '../../server/config/bound-ports.ts';
 import type { NodeSettings } from '../../server/config/settings.ts';
 import type { NodeHost } from '../../server/host/node-host.ts';
 import { bootstrapAndAwaitReady } from '../../server/node/bootstrap.ts';
 import { openStderrLog } from '../../server/node/embedded-log.ts';
 import type { RunningNode } from '../../server/node/node.ts';
+import type { NodeRuntime } from '../../server/node/node-runtime.ts';
 import { openNode } from '../../server/node/open-node.ts';
 import { systemHost } from '../../server/node/system-host.ts';
 import { readyStateOf } from '../../server/status/readiness.ts';
@@ -22,6 +24,8 @@ export class LocalMember implements Member {
   // and the address of a stopped node must not go to another test before the restart.
   readonly clientPort = new TcpProxy();
   readonly peerPort = new TcpProxy();
+  /** See `NodeHost.extraPauseMs`. */
+  extraPauseMs: () => Millis = () => 0;
   readonly #settingsOf: (member: LocalMember) => NodeSettings;
   #node: RunningNode | null = null;
   #peerIds: readonly string[] = [];
@@ -46,8 +50,12 @@ export class LocalMember implements Member {
     return this.#failure;
   }
 
+  get runtime(): NodeRuntime | null {
+    return this.#node?.runtime ?? null;
+  }
+
   async leaderId(): Promise<string | null> {
-    const runtime = this.#node?.runtime ?? null;
+    const { runtime } = this;
     const leader = readyStateOf(runtime) === 'ready' ? (runtime?.loop.view.leader ?? null) : null;
     return leader === null ? null : nodeNameOf(leader);
   }
@@ -60,7 +68,8 @@ export class LocalMember implements Member {
   async start(): Promise<void> {
     const settings = this.#settingsOf(this);
     const behindProxies = { ...settings, clientListen: FREE_PORT, peerListen: FREE_PORT };
-    const node = await openNode(behindProxies, { log: await openStderrLog(settings), host: HOST });
+    const host = { ...HOST, extraPauseMs: () => this.extraPauseMs() };
+    const node = await openNode(behindProxies, { log: await openStderrLog(settings), host });
     this.#node = node;
     this.#peerIds = settings.peers.map(({ id }) => id);
     void node.failed.then((error) => (this.#failure ??= error));

@@ -6,11 +6,13 @@ import path from 'node:path';
 import { checkArgumentCount } from '../../input/extra-arguments.ts';
 import { resolveForHost } from '../../server/config/host-memory.ts';
 import type { NodeSettings } from '../../server/config/settings.ts';
-import type { Backend, Reachability } from '../cluster/backend.ts';
+import type { Backend, Link, Reachability } from '../cluster/backend.ts';
 import { Cluster } from '../cluster/cluster.ts';
-import type { TestCluster, TestClusterOptions, TestSettings } from '../cluster/contract.ts';
-import { type CheckedOptions, checkOptions } from '../cluster/options.ts';
+import type { InProcessCluster, TestClusterOptions, TestSettings } from '../cluster/contract.ts';
+import { type CheckedOptions, checkDuration, checkOptions } from '../cluster/options.ts';
 import { settleAll } from '../cluster/settle-all.ts';
+import { advanceTime, MAX_ADVANCE_MS } from './advance-time.ts';
+import { openLink } from './link.ts';
 import { LocalMember } from './member.ts';
 
 /**
@@ -32,13 +34,19 @@ import { LocalMember } from './member.ts';
  * await cluster.killLeader();
  * ```
  */
-export async function startTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
+export async function startTestCluster(options: TestClusterOptions = {}): Promise<InProcessCluster> {
   checkArgumentCount(arguments, 1);
   const checked = checkOptions('startTestCluster', options);
   const backend = new LocalBackend(checked, await mkdtemp(path.join(tmpdir(), 'quorate-test-')));
   try {
     await settleAll(backend.members.map((member) => member.openPorts()));
-    return await new Cluster(backend).start();
+    const cluster = new Cluster(backend);
+    return await cluster.start({
+      delayPeers: cluster.method((ms) => backend.delayPeers(checkDuration('the delay', ms))),
+      advanceTime: cluster.method((ms) =>
+        advanceTime(cluster, backend.members, checkDuration('the time', ms, MAX_ADVANCE_MS)),
+      ),
+    });
   } catch (error) {
     // The error of the start says more than one of the close.
     await backend.close().catch(() => {});
@@ -63,9 +71,33 @@ class LocalBackend implements Backend<LocalMember> {
     return true;
   }
 
+  /** Two nodes share one connection, which cannot work in only one direction. */
   async setLinks(hears: Reachability): Promise<void> {
     const ids = this.members.map(({ id }) => id);
-    for (const member of this.members) member.isolateFrom(ids.filter((id) => !hears(member.id, id)));
+    for (const member of this.members) {
+      member.isolateFrom(ids.filter((id) => !hears(member.id, id) || !hears(id, member.id)));
+    }
+  }
+
+  async isolateClients(isolated: readonly LocalMember[]): Promise<void> {
+    for (const member of this.members) {
+      if (isolated.includes(member)) member.clientPort.drop('requests', 'responses');
+      else member.clientPort.heal();
+    }
+  }
+
+  /** Each connection between two nodes passes the proxy of exactly one of them. */
+  delayPeers(delayMs: number): void {
+    for (const { peerPort } of this.members) peerPort.delayMs = delayMs;
+  }
+
+  openLink(): Promise<Link> {
+    return openLink(this.members);
+  }
+
+  async heal(): Promise<void> {
+    this.delayPeers(0);
+    await this.isolateClients([]);
   }
 
   async close(): Promise<void> {
