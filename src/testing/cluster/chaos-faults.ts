@@ -1,12 +1,13 @@
 /** The faults of `chaos`, and their order for a seed. Each is a call of the public methods that a test could make. */
-import { inspect } from 'node:util';
-
 import type { Millis } from '../../base/clock.ts';
 import { RandomSource, type RandomStream, shuffled } from '../../base/seeded-random.ts';
 import type { ChaosFault, ContainerCluster, InProcessCluster, TestCluster, TestLink } from './contract.ts';
 
-export type AnyCluster = TestCluster &
-  Partial<Pick<ContainerCluster, 'pause'> & Pick<InProcessCluster, 'delayPeers'>>;
+/** A cluster of either kind. */
+export interface AnyCluster extends TestCluster {
+  readonly pause?: ContainerCluster['pause'];
+  readonly delayPeers?: InProcessCluster['delayPeers'];
+}
 
 type Target = 'links' | 'nodes';
 
@@ -36,37 +37,41 @@ const TARGETS: readonly (readonly Target[])[] = [['links'], ['links'], ['nodes']
 export function nodeFaults(cluster: AnyCluster, random: RandomStream): readonly Fault[] {
   const ids = cluster.nodes.map(({ id }) => id);
   const [a = '', b = '', ...rest] = shuffled(ids, random);
-  const kill = callOf('kill', 'kill', cluster.kill, a);
-  const isolateAll = callOf('isolateClients', 'isolateClients', cluster.isolateClients);
+  const kill = fault('kill', `kill('${a}')`, () => cluster.kill(a));
+  const isolateAll = fault('isolateClients', 'isolateClients()', () => cluster.isolateClients());
   if (ids.length === 1) return [kill, isolateAll];
   const { pause, delayPeers } = cluster;
-  const partition = (...groups: readonly (string | string[])[]): Fault =>
-    callOf('partition', 'partition', cluster.partition, ...groups);
-  const minority = (ids.length - 1) / 2;
+  const delayMs = random.between(...PEER_DELAY_MS);
+  const minorityWith = (id: string): string[] => [id, ...rest.slice(0, (ids.length - 3) / 2)];
+  const partition = (...groups: readonly string[][]): Fault => {
+    const args = groups.map((group) => `['${group.join("', '")}']`);
+    return fault('partition', `partition(${args.join(', ')})`, () => cluster.partition(...groups));
+  };
   return [
     kill,
-    callOf('kill', 'killLeader', cluster.killLeader),
+    fault('kill', 'killLeader()', () => cluster.killLeader()),
     partition(),
-    partition([a, ...rest.slice(0, minority - 1)]),
+    partition(minorityWith(a)),
     // No group has a majority.
-    partition(a, [b, ...rest.slice(0, minority - 1)]),
-    callOf('cutLink', 'cutLink', cluster.cutLink, a, b),
+    partition([a], minorityWith(b)),
+    fault('cutLink', `cutLink('${a}', '${b}')`, () => cluster.cutLink(a, b)),
     isolateAll,
-    callOf('isolateClients', 'isolateClients', cluster.isolateClients, a),
-    ...(pause === undefined ? [] : [callOf('pause', 'pause', pause, a)]),
-    ...(delayPeers === undefined
-      ? []
-      : [callOf('delayPeers', 'delayPeers', delayPeers, random.between(...PEER_DELAY_MS))]),
+    fault('isolateClients', `isolateClients('${a}')`, () => cluster.isolateClients(a)),
+    ...(pause ? [fault('pause', `pause('${a}')`, () => pause(a))] : []),
+    ...(delayPeers ? [fault('delayPeers', `delayPeers(${delayMs})`, () => delayPeers(delayMs))] : []),
   ];
 }
 
 /** Returns one fault of each kind for each link. */
 export function linkFaults(links: readonly TestLink[], random: RandomStream): readonly Fault[] {
-  return links.flatMap((link, index) => [
-    callOf('cut', `links[${index}].cut`, link.cut),
-    callOf('delay', `links[${index}].delay`, link.delay, random.between(...LINK_DELAY_MS)),
-    callOf('dropResponses', `links[${index}].dropResponses`, link.dropResponses),
-  ]);
+  return links.flatMap((link, index) => {
+    const delayMs = random.between(...LINK_DELAY_MS);
+    return [
+      fault('cut', `links[${index}].cut()`, () => link.cut()),
+      fault('delay', `links[${index}].delay(${delayMs})`, () => link.delay(delayMs)),
+      fault('dropResponses', `links[${index}].dropResponses()`, () => link.dropResponses()),
+    ];
+  });
 }
 
 /**
@@ -95,15 +100,6 @@ export function* roundsOf(
   }
 }
 
-function callOf<Args extends readonly unknown[]>(
-  kind: ChaosFault,
-  name: string,
-  method: (...args: Args) => Promise<unknown>,
-  ...args: Args
-): Fault {
-  return {
-    kind,
-    call: `${name}(${args.map((arg) => inspect(arg)).join(', ')})`,
-    inject: () => method(...args),
-  };
+function fault(kind: ChaosFault, call: string, inject: Fault['inject']): Fault {
+  return { kind, call, inject };
 }

@@ -137,8 +137,9 @@ function chaosError(cause: unknown, report: ChaosReport): Error {
   const lines = timeline
     .slice(-SHOWN_CALLS)
     .map(({ atMs, call }) => `${String(atMs).padStart(8)} ms  ${call}`);
-  if (timeline.length > SHOWN_CALLS)
+  if (timeline.length > SHOWN_CALLS) {
     lines.unshift(`  ${timeline.length - SHOWN_CALLS} earlier calls are in error.timeline`);
+  }
   const error = new Error([`chaos with seed ${seed} failed: ${messageOf(cause)}`, ...lines].join('\n'), {
     cause,
   });

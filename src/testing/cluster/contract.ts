@@ -148,8 +148,8 @@ export interface TestCluster extends AsyncDisposable {
    */
   link(): Promise<TestLink>;
   /**
-   * Injects random faults into the nodes and links while `workload` runs. It calls `heal` after each fault, and
-   * before it settles.
+   * Injects random faults into the nodes and links while `workload` runs. It calls `heal` at its start, after each
+   * fault, and before it settles.
    *
    * @param options - The seed, and the kinds and the length of the faults.
    * @param workload - Runs the application, and throws if it misbehaves.
