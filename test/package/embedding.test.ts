@@ -8,6 +8,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 
 import { freePorts } from '../support/harness/free-ports.ts';
 import { type InstalledPackage, installPackage } from '../support/installed-package.ts';
+import { JEST, passedTestsIn, TEST_RUNNERS } from '../support/installed-runners.ts';
 import { runVitest } from '../support/installed-vitest.ts';
 import { ROOT, readText } from '../tidy/repository.ts';
 
@@ -15,13 +16,13 @@ function examplesOf(page: string): readonly string[] {
   return [...readText(page).matchAll(/```[jt]s\n([\s\S]*?)```/gu)].map(([, code = '']) => code);
 }
 
-const [IN_VITEST = '', IN_JEST = '', IN_NODE = ''] = examplesOf('docs/guide/testing.md');
+const [IN_VITEST = '', IN_JEST = '', IN_NODE = '', ...LATER] = examplesOf('docs/guide/testing.md');
 
 let installed: InstalledPackage;
 
 beforeAll(async () => {
   installed = await installPackage();
-  await installed.run('npm', ['install', '--prefer-offline', '--no-audit', '--no-fund', 'jest@30.5.2']);
+  await installed.run('npm', ['install', '--prefer-offline', '--no-audit', '--no-fund', JEST]);
   await symlink(path.join(ROOT, 'node_modules/vitest'), path.join(installed.dir, 'node_modules/vitest'));
 });
 
@@ -51,6 +52,15 @@ test('the example for the test runner of Node.js passes', async () => {
   await installed.write('faults.mjs', IN_NODE);
   expect(await installed.run('node', ['--test-reporter=tap', 'faults.mjs'])).toContain('# pass 1');
 });
+
+test.for(TEST_RUNNERS)(
+  'the examples of links, chaos and advanceTime pass in %s',
+  { timeout: 180_000 },
+  async (runner) => {
+    const examples = LATER.filter((code) => code.includes('startTestCluster'));
+    expect(await passedTestsIn(runner, installed, examples)).toBe(3);
+  },
+);
 
 test('the examples of docs/guide/embedding.md print what their comments say', async () => {
   const ports = [...(await freePorts(3))];

@@ -59,9 +59,16 @@ const API: Readonly<Record<string, Subject>> = {
       kill: [['n1']],
       restart: [['n1']],
       partition: [['n1']],
+      cutLink: [['n1', 'n2']],
+      isolateClients: [['n1']],
+      delayPeers: [[0]],
+      advanceTime: [[0]],
+      link: NONE,
       heal: NONE,
       close: NONE,
     },
+    // Its options come first. test-cluster-faults.test.ts checks them.
+    internal: ['chaos'],
   },
 };
 
