@@ -4,7 +4,7 @@
  */
 import { symlink } from 'node:fs/promises';
 import path from 'node:path';
-import { GenericContainer, type StartedTestContainer } from 'testcontainers';
+import { GenericContainer, type StartedTestContainer, Wait } from 'testcontainers';
 import { expect, onTestFinished, test, vi } from 'vitest';
 
 import { type ContainerCluster, startContainerCluster } from '../../src/testing/index.ts';
@@ -22,7 +22,7 @@ const SHOP_IMAGE = 'shop:test';
 const SHOP = `
 require('/app/dist/client/index.cjs').connect().then((db) => {
   const store = () => db.increment('orders', 1, { timeoutMs: 8000 }).then(() => 200, () => 503);
-  http.createServer(async (request, response) => response.writeHead(await store()).end()).listen(8080);
+  http.createServer(async (request, response) => response.writeHead(await store()).end()).listen(8080, () => console.log('listening'));
 });`;
 
 testFaultsOf(() => startContainerCluster(), IN_DOCKER);
@@ -91,7 +91,7 @@ test.for(TEST_RUNNERS)(
   },
 );
 
-/** The image runs as a user without privileges. */
+/** The image runs as a user without privileges, and may lack even a shell. */
 async function buildShop(): Promise<void> {
   const entrypoint = JSON.stringify(['node', '--eval', SHOP]);
   const input = `FROM ${nodeImage()}\nHEALTHCHECK NONE\nENTRYPOINT ${entrypoint}`;
@@ -110,6 +110,7 @@ function startShop({ network }: ContainerCluster): Promise<StartedTestContainer>
     .withEnvironment({ QUORATE_ENDPOINTS: network.url })
     .withDroppedCapabilities('ALL')
     .withExposedPorts(8080)
+    .withWaitStrategy(Wait.forLogMessage('listening'))
     .start();
 }
 
