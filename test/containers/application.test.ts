@@ -74,22 +74,22 @@ test(
   },
 );
 
-test.for(TEST_RUNNERS)(
-  "in an empty project, the guide's service in a container passes in %s",
-  IN_DOCKER,
-  async (runner) => {
-    const [, example = ''] =
-      /### Run your application in a container.*?```ts\n(.*?)```/su.exec(readText('docs/guide/testing.md')) ??
-      [];
-    await buildShop();
-    await using installed = await installPackage();
-    await installed.run('npm', ['install', '--prefer-offline', '--no-audit', '--no-fund', JEST]);
-    for (const name of ['vitest', 'testcontainers']) {
-      await symlink(path.join(ROOT, 'node_modules', name), path.join(installed.dir, 'node_modules', name));
-    }
-    expect(await passedTestsIn(runner, installed, [example])).toBe(1);
-  },
-);
+test("in an empty project, the guide's service in a container passes in each test runner", {
+  ...IN_DOCKER,
+  timeout: 600_000,
+}, async () => {
+  const [, example = ''] =
+    /### Run your application in a container.*?```ts\n(.*?)```/su.exec(readText('docs/guide/testing.md')) ??
+    [];
+  await buildShop();
+  await using installed = await installPackage();
+  await installed.run('npm', ['install', '--prefer-offline', '--no-audit', '--no-fund', JEST]);
+  for (const name of ['vitest', 'testcontainers']) {
+    await symlink(path.join(ROOT, 'node_modules', name), path.join(installed.dir, 'node_modules', name));
+  }
+  for (const runner of TEST_RUNNERS)
+    expect(await passedTestsIn(runner, installed, [example]), runner).toBe(1);
+});
 
 /** The image runs as a user without privileges, and may lack even a shell. */
 async function buildShop(): Promise<void> {
