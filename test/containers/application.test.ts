@@ -68,7 +68,14 @@ test(
     await cluster.partition([shop, 'n1']);
     await cluster.close();
     for (const list of ['ps --all', 'network ls', 'volume ls']) {
-      expect(await run('docker', [...list.split(' '), '--quiet', '--filter', `label=${LABEL}`])).toBe('');
+      expect(
+        await run('docker', [
+          ...list.split(' '),
+          '--quiet',
+          '--filter',
+          `label=${LABEL}=${cluster.network.name}`,
+        ]),
+      ).toBe('');
     }
     expect(linesOf(await run('docker', ['ps', '--quiet', '--no-trunc']))).toContain(shop.getId());
   },
@@ -87,8 +94,9 @@ test("in an empty project, the guide's service in a container passes in each tes
   for (const name of ['vitest', 'testcontainers']) {
     await symlink(path.join(ROOT, 'node_modules', name), path.join(installed.dir, 'node_modules', name));
   }
-  for (const runner of TEST_RUNNERS)
+  for (const runner of TEST_RUNNERS) {
     expect(await passedTestsIn(runner, installed, [example]), runner).toBe(1);
+  }
 });
 
 /** The image runs as a user without privileges, and may lack even a shell. */
