@@ -32,6 +32,15 @@ export const nodejsPlatform: Platform = {
   endOfTurn: (run) => transactScope.exit(() => setImmediate(run)),
   transactScope,
   label: () => `${hostname()} pid ${process.pid}`,
-  warn: (warning) => transactScope.exit(() => process.emitWarning(warning)),
+  warn: (warning) => transactScope.exit(() => emitWarning(warning)),
   trace,
 };
+
+/** Node.js rejects an error from another realm, such as Jest's sandbox. It then gets only the text. */
+function emitWarning(warning: Error): void {
+  try {
+    process.emitWarning(warning);
+  } catch {
+    process.emitWarning(warning.message, warning.name);
+  }
+}
