@@ -149,7 +149,7 @@ export class Raft {
   }
 
   /**
-   * The newest membership in the log. This getter and the next five return single fields of `status()`, and
+   * The newest membership in the log. This getter and the next six return single fields of `status()`, and
    * avoid the cost of building the whole object.
    */
   get membership(): Membership {
@@ -162,6 +162,10 @@ export class Raft {
 
   get lastIndex(): LogIndex {
     return this.#core.log.lastIndex;
+  }
+
+  get term(): Term {
+    return this.#core.currentTerm;
   }
 
   get durableTerm(): Term {

@@ -33,7 +33,10 @@ export const INITIAL_FEATURE_LEVEL = 3;
 /** From this level on, entries name their rules and carry real time, and nodes exchange their time of day. */
 export const LEVEL_0_4 = 4;
 
-/** From this level on, the correction of clocks that were behind the log does not count as an outage. */
+/**
+ * From this level on, the correction of clocks that were behind the log does not count as an outage. A node
+ * that supports it also accepts a term in a request for a read index.
+ */
 export const LEVEL_0_5 = 5;
 
 /** Returns the Quorate release that introduced a feature level; for example, `0.3` for level 3. */

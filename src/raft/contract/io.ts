@@ -76,6 +76,11 @@ export type RaftInput =
        * The peer whose clients wait for this read. The leader tells that peer the commit index without delay.
        */
       readonly awaitedBy?: MemberId | null;
+      /**
+       * The term that `awaitedBy` had at some moment after all of these reads began. Absent if it is unknown,
+       * or if that peer may have forgotten a vote.
+       */
+      readonly peerTerm?: Term | undefined;
     }
   /**
    * Asks the leader to transfer leadership to `to`. If `to` is null, the leader chooses a reachable voter,

@@ -2,10 +2,10 @@ import { invariant } from '../../base/assert.ts';
 import type { Millis } from '../../base/clock.ts';
 import type { ProposalRejectionReason, RaftInput } from '../contract/io.ts';
 import type { AppendRejected, AppendResponse } from '../contract/message.ts';
-import type { LogIndex, MemberId, RequestRef } from '../contract/types.ts';
+import type { LogIndex, MemberId, RequestRef, Term } from '../contract/types.ts';
 import { stepDownIfRemovedOrStalled } from '../elections/leadership-transfer.ts';
 import { becomeFollower } from '../elections/role-transitions.ts';
-import { highestQuorumValue } from '../members/quorum.ts';
+import { highestQuorumValue, isQuorum } from '../members/quorum.ts';
 import { advanceMembershipChange } from '../members/reconfigure.ts';
 import { commitThrough } from '../state/commit.ts';
 import type { Progress } from '../state/progress.ts';
@@ -210,18 +210,42 @@ function rejectProposal(
  * Starts a linearizable read (ReadIndex, thesis §6.4). The read index is at least the index of this term's
  * no-op, because a new leader does not know the true commit index until its no-op is committed.
  */
-export function startReadIndex(core: RaftState, { ref, awaitedBy = null }: ReadInput, now: Millis): void {
+export function startReadIndex(core: RaftState, input: ReadInput, now: Millis): void {
+  const { ref, awaitedBy = null, peerTerm } = input;
   const { role } = core;
   if (role.kind !== 'leader') {
     core.results.push({ type: 'unreadable', ref, leader: core.leader });
     return;
   }
-  role.reads.add(ref, Math.max(core.commitIndex, role.noopIndex));
   // A peer can serve the read only once it knows that the read index is committed. So if a commit
   // notification for that peer is being delayed, send it now.
   const peer = awaitedBy === null ? undefined : role.peers.get(awaitedBy);
   if (peer !== undefined && peer.commitNotificationDueAt !== Infinity) peer.commitNotificationDueAt = now;
+  if (peer !== undefined && isConfirmedByRequester(core, role, peer, peerTerm)) {
+    core.results.push({ type: 'readable', ref, index: core.commitIndex });
+    return;
+  }
+  role.reads.add(ref, Math.max(core.commitIndex, role.noopIndex));
   releaseConfirmedReads(core, role);
+}
+
+/**
+ * Whether this leader and the peer that asks for a read index are a quorum that was in this term after the
+ * peer's reads began (proof: docs/internals/raft.md#reads-through-a-follower). `peerTerm` dates from when the
+ * peer sent the request, so it must not confirm any other read.
+ */
+function isConfirmedByRequester(
+  core: RaftState,
+  leader: Leader,
+  peer: Progress,
+  peerTerm: Term | undefined,
+): boolean {
+  return (
+    peerTerm === core.currentTerm &&
+    core.commitIndex >= leader.noopIndex &&
+    !peer.hasLogRegressed &&
+    isQuorum(core.log.membership, (id) => id === core.id || id === peer.id)
+  );
 }
 
 /** Reports each read as `readable` once a quorum has echoed its read barrier and its index is committed. */

@@ -4,8 +4,8 @@
  * each message to its owner:
  *
  *   frame ──► fork gate ──────────► rollback gate ─────────────► #route ──► the owner of each message type
- *             drops all from a      drops the Raft messages of
- *             different history     an older copy of a directory
+ *             drops all from a      drops the Raft messages and the term
+ *             different history     of an older copy of a directory
  */
 import { unreachable } from '../../base/assert.ts';
 import type { MemberId } from '../../raft/contract/types.ts';

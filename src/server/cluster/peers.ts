@@ -8,10 +8,14 @@ import { describeMessageBody } from '../../raft/describe.ts';
 import type { IdentityRecord } from '../../storage/index.ts';
 import type { FrameSocket, PeerEndpoint, PeerLinksHandlers } from '../../transport/index.ts';
 import { exchangePeerStatus, PeerLinks, type RejectedPeer } from '../../transport/index.ts';
-import type { JoinRequest, PeerMessage } from '../../wire/messages/peer-protocol.ts';
+import {
+  type JoinRequest,
+  type PeerMessage,
+  withoutReadIndexTerm,
+} from '../../wire/messages/peer-protocol.ts';
 import { formatEndpoint, parseEndpoint } from '../../wire/names/endpoints.ts';
 import { memberId, nodeNameOf } from '../../wire/names/member-id.ts';
-import { FEATURE_LEVELS, releaseForFeatureLevel } from '../../wire/versions.ts';
+import { FEATURE_LEVELS, LEVEL_0_5, releaseForFeatureLevel } from '../../wire/versions.ts';
 import type { PeerEffects } from '../contract/loop-types.ts';
 import type { AuthenticatedPeer } from '../host/listening.ts';
 import { createDecisionLogger } from '../host/logger.ts';
@@ -236,7 +240,8 @@ export class Peers implements PeerEffects {
     this.trace('sent', peer, message);
     this.forks.sendOutlineIfChanged(peer);
     const name = nodeNameOf(peer);
-    if (!this.linked.has(peer) || !this.links.send(name, message)) this.metrics.recordUnsent(name);
+    const supported = this.levels.isSharedWith(peer, LEVEL_0_5) ? message : withoutReadIndexTerm(message);
+    if (!this.linked.has(peer) || !this.links.send(name, supported)) this.metrics.recordUnsent(name);
   }
 
   flush(): void {

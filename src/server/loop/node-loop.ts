@@ -404,7 +404,7 @@ export class NodeLoop {
       case 'forwarded':
         return this.#writes.onForwardResponse(peer, message.batch, message.results, now);
       case 'readIndex':
-        return this.#reads.onReadIndexRequest(peer, message.batch, now);
+        return this.#reads.onReadIndexRequest(peer, message, now);
       case 'readIndexResponse':
         return this.#reads.onReadIndexResponse(peer, message.batch, message.index, now);
       case 'space':

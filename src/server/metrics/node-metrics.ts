@@ -31,6 +31,8 @@ export class NodeMetrics {
   readonly stages: StageTimer;
   /** The most overdue lease at the leader's last check. Null if there was none, or this node does not lead. */
   overdueLease: { readonly overdueMs: Millis; readonly isInGrace: boolean } | null = null;
+  /** How often this follower has reached its limit of open requests for a read index. */
+  readIndexLimitHits = 0;
   readonly #rejections = new Map<ErrorCode, number>();
   readonly #channel: RequestDiagnosticsChannel | null;
   #leaderChanges = 0;

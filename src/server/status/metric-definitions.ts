@@ -171,6 +171,12 @@ export const NATIVE_METRICS: readonly MetricDefinition[] = [
     value: ({ meters }) => histogramSamples(meters.logWrites),
   },
   gauge('quorate_requests_in_flight', 'Requests in progress.', ({ openRequests }) => openRequests),
+  {
+    name: 'quorate_read_index_limit_reached_total',
+    type: 'counter',
+    help: 'Times that this follower reached its limit of open read index requests, because the leader responded slowly.',
+    value: ({ meters }) => meters.readIndexLimitHits,
+  },
   gauge('quorate_connections', 'Connected clients.', ({ connections }) => connections),
   {
     name: 'quorate_max_connections',

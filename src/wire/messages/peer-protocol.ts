@@ -95,9 +95,10 @@ export type PeerMessage =
   | { readonly type: 'adminResponse'; readonly request: string; readonly result: AdminResult }
   /**
    * A follower asks the leader for a read index. One request covers all reads that are waiting when it is
-   * sent.
+   * sent. `term` is the follower's term at that moment, and is omitted for a leader that does not support
+   * feature level 0.5.
    */
-  | { readonly type: 'readIndex'; readonly batch: number }
+  | { readonly type: 'readIndex'; readonly batch: number; readonly term?: Term }
   | { readonly type: 'readIndexResponse'; readonly batch: number; readonly index: LogIndex | null }
   /**
    * Asks a peer for a snapshot, because log entries that the sender needs were compacted. The snapshot must
@@ -445,3 +446,8 @@ export type AdminResult =
       readonly reason: MemberRejection | null;
       readonly details: ErrorDetails;
     };
+
+/** Removes the term from a request for a read index. Returns any other message unchanged. */
+export function withoutReadIndexTerm<M extends PeerMessage>(message: M): M | PeerMessageOf<'readIndex'> {
+  return message.type === 'readIndex' ? { type: 'readIndex', batch: message.batch } : message;
+}

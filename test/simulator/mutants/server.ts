@@ -7,7 +7,7 @@ export const SERVER: readonly Mutant[] = [
     effect:
       "The age of a state is measured from the leader's response instead of from the request. A bounded read is older than stated by a round trip.",
     file: 'src/server/loop/reads/read-path.ts',
-    find: 'this.#updateBoundedReads(pending.requestedAt, index, now);',
+    find: 'this.#updateBoundedReads(requestedAt, index, now);',
     replace: 'this.#updateBoundedReads(now, index, now);',
     detector: { test: 'test/unit/server/loop/reads/read-levels.test.ts' },
   },
@@ -152,8 +152,8 @@ export const SERVER: readonly Mutant[] = [
     effect:
       'If a request for a read index is lost with the link to the leader, the node waits for its response forever. It serves no linearizable reads until it restarts.',
     file: 'src/server/loop/reads/read-path.ts',
-    find: 'this.#pending = null; this.bounded.onReadIndexFailed();',
-    replace: 'this.bounded.onReadIndexFailed();',
+    find: 'for (const { requests } of this.#pending.splice(0)) {',
+    replace: 'for (const { requests } of this.#pending) {',
     detector: { test: 'test/unit/server/loop/node-loop.test.ts' },
   },
   {
@@ -179,9 +179,10 @@ export const SERVER: readonly Mutant[] = [
     effect:
       "A leader answers other nodes' requests for a read index without confirming its leadership. If it was replaced, reads return old values.",
     file: 'src/server/loop/reads/read-path.ts',
-    find: "this.#requestReadIndex( { type: 'peer', peer, link: this.#view.linkIdOf(peer), batch, requestedAt: now }, now, );",
+    find: 'const link = this.#view.linkIdOf(peer);',
     replace: `const index = this.#raft.status().commitIndex;
-    this.#deps.peers.send(peer, { type: 'readIndexResponse', batch, index });`,
+    if (index >= 0) return this.#deps.peers.send(peer, { type: 'readIndexResponse', batch, index });
+    const link = null;`,
     detector: { test: 'test/unit/server/loop/node-loop-leading.test.ts' },
   },
   {
@@ -217,12 +218,10 @@ export const SERVER: readonly Mutant[] = [
     effect:
       'A read that arrives while a request to the leader is pending uses its response, although the index can be older than the read. It returns an old value.',
     file: 'src/server/loop/reads/read-path.ts',
-    find: 'if (leader === null || this.#pending !== null) return;',
-    replace: `if (leader === null) return;
-    if (this.#pending !== null) {
-      this.#pending = { ...this.#pending, requests: [...this.#pending.requests, ...this.#unconfirmed.takeAll()] };
-      return;
-    }`,
+    find: 'const dueAt = this.#nextRequestAt(now);',
+    replace: `const open = this.#pending.at(-1);
+    if (open !== undefined) return void open.requests.push(...this.#unconfirmed.takeAll());
+    const dueAt = now;`,
     detector: { test: 'test/unit/server/loop/node-loop.test.ts' },
   },
   {

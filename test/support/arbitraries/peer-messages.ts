@@ -249,6 +249,7 @@ export const peerMessage: Arbitrary<PeerMessage> = fc.oneof(
     results: fc.array(forwardResult, { maxLength: 3 }),
   }),
   fc.record({ type: fc.constant('readIndex' as const), batch: count }),
+  fc.record({ type: fc.constant('readIndex' as const), batch: count, term: count }),
   fc.record({ type: fc.constant('readIndexResponse' as const), batch: count, index: orNull(count) }),
   fc.constant({ type: 'ping' as const }),
   fc.constant({ type: 'arriving' as const }),

@@ -16,7 +16,11 @@
 import type { Cancel, Millis } from '../../../base/clock.ts';
 import type { MemberId } from '../../../raft/contract/types.ts';
 import { isOutOfDescriptors, type LogStore, type PeerWriteCounts } from '../../../storage/index.ts';
-import type { LinkMessage, PeerMessage } from '../../../wire/messages/peer-protocol.ts';
+import {
+  type LinkMessage,
+  type PeerMessage,
+  withoutReadIndexTerm,
+} from '../../../wire/messages/peer-protocol.ts';
 import type { HostClock } from '../../host/node-host.ts';
 
 /**
@@ -112,13 +116,16 @@ export class RollbackDetector {
     this.#rolledBack.delete(peer);
   }
 
-  /** Reads the write counts in a frame. Returns its messages, without Raft's if the peer is an older copy. */
+  /**
+   * Reads the write counts in a frame, and returns its messages. An older copy may have forgotten a vote, so
+   * its Raft messages are dropped, and so is the term with which it would confirm its own reads.
+   */
   filter(peer: MemberId, frame: readonly LinkMessage[]): readonly LinkMessage[] {
     for (const message of frame) {
       if (message.type === 'durableWrites') this.#onWriteCount(peer, message.writes);
       else if (message.type === 'rememberedWrites') this.#onRememberedCount(peer, message.writes);
     }
-    return this.#rolledBack.has(peer) ? frame.filter(isSafeAfterRollback) : frame;
+    return this.#rolledBack.has(peer) ? frame.filter(isSafeAfterRollback).map(withoutReadIndexTerm) : frame;
   }
 
   #onWriteCount(peer: MemberId, writes: number): void {

@@ -33,6 +33,11 @@ export class SupportedFeatureLevels {
     return Math.min(level, this.#own);
   }
 
+  /** Whether the peer is connected, and both it and this node support `level`. */
+  isSharedWith(peer: MemberId, level: number): boolean {
+    return Math.min(this.#peers.get(peer)?.level ?? 0, this.#own) >= level;
+  }
+
   linkDown(peer: MemberId): void {
     this.#peers.delete(peer);
   }

@@ -114,8 +114,8 @@ export class BoundedReads {
   }
 
   /**
-   * Records that a read index was requested from the leader. Call this for every such request, for any kind
-   * of read.
+   * Records that a read index was requested from the leader. Call this for every request that this node makes
+   * for its own reads, of any kind.
    */
   onReadIndexRequested(now: Millis): void {
     this.#requestedAt = now;

@@ -4,9 +4,10 @@
  *   admitted ─► a majority confirms the leader after the read began ─► read index ─► applied ≥ index: served
  *
  * Every node serves linearizable reads. A follower asks the leader for a read index and responds from its own
- * state. All reads of one event-loop turn share one request, and a follower has one request open at a time.
- * Reads that arrive meanwhile wait for the next request, because a read index is valid only for reads that
- * began before it was requested.
+ * state. All reads of one event-loop turn share one request, and a follower may have several requests open.
+ * Reads that arrive later wait for the next request, because a read index is valid only for reads that began
+ * before it was requested. The request carries the follower's term, so that the follower counts toward the
+ * majority (docs/internals/raft.md#reads-through-a-follower).
  *
  * `bounded` reads use the same requests to prove how recent the state is (bounded-reads.ts). `local` reads
  * are served from the current state.
@@ -17,9 +18,11 @@ import { SequenceMap } from '../../../base/sequence-map.ts';
 import type { RaftResult } from '../../../raft/contract/io.ts';
 import type { LogIndex, MemberId, RequestRef } from '../../../raft/contract/types.ts';
 import type { Raft } from '../../../raft/raft.ts';
+import type { PeerMessageOf } from '../../../wire/messages/peer-protocol.ts';
 import { readLevelName } from '../../../wire/messages/read-level.ts';
 import type { LeaderView } from '../../contract/leader-view.ts';
 import type { LoopDeps, NodeLoopOptions } from '../../contract/loop-types.ts';
+import type { NodeMetrics } from '../../metrics/node-metrics.ts';
 import { NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
 import { MIN_SWEEP_LENGTH, RequestQueue } from '../requests/request-queue.ts';
 import type { ReadRequest } from '../requests/request-table.ts';
@@ -50,6 +53,19 @@ interface PendingReadIndex {
  */
 const LEADER_TIMEOUT_HEARTBEATS = 2;
 
+/** The most requests for a read index that a follower has open. Further reads wait for a response. */
+export const MAX_OPEN_REQUESTS = 64;
+
+/**
+ * A follower waits 1 ms before its next request for every this many open ones. That keeps reads batched, and
+ * spreads the requests over the round trip instead of using up the limit at its start:
+ *
+ *   round trip      below 1 ms   20 ms   60 ms   200 ms   1 s
+ *   open requests   1            8       15      28       64
+ *   interval        -            2 ms    4 ms    7 ms     16 ms
+ */
+const OPEN_REQUESTS_PER_DELAY_MS = 4;
+
 interface ReadPathParts {
   readonly raft: Raft;
   readonly view: LeaderView;
@@ -57,7 +73,7 @@ interface ReadPathParts {
   readonly machine: ReadableStateMachine;
   readonly responses: ReadResponses;
   readonly timers: TimerQueue;
-  readonly options: Pick<NodeLoopOptions, 'heartbeatMs'>;
+  readonly options: Pick<NodeLoopOptions, 'heartbeatMs' | 'meters'>;
 }
 
 export class ReadPath {
@@ -70,10 +86,12 @@ export class ReadPath {
   readonly #machine: ReadableStateMachine;
   readonly #state: StateReads;
   readonly #heartbeatMs: Millis;
+  readonly #meters: NodeMetrics;
 
   /** Linearizable reads for which no read index has been requested yet. */
   readonly #unconfirmed = new RequestQueue<ReadRequest>();
-  #pending: PendingReadIndex | null = null;
+  /** The open requests of this follower, the oldest first. All of them went to the current leader. */
+  readonly #pending: PendingReadIndex[] = [];
   /** Reads that have their read index, and wait for this node to apply the log up to that index. */
   #confirmed: { readonly index: LogIndex; readonly requests: readonly ReadRequest[] }[] = [];
   /**
@@ -89,9 +107,12 @@ export class ReadPath {
    * request.
    */
   readonly #backoffTimer: Timer;
+  /** Set while reads wait for the interval between two open requests. */
+  readonly #intervalTimer: Timer;
 
   constructor({ raft, view, deps, machine, responses, timers, options }: ReadPathParts) {
     this.#backoffTimer = timers.add((now) => this.flush(now));
+    this.#intervalTimer = timers.add((now) => this.flush(now));
     this.#raft = raft;
     this.#view = view;
     this.#nextBatch = view.firstBatch;
@@ -106,6 +127,7 @@ export class ReadPath {
     this.throttle = this.#state.throttle;
     this.long = this.#state.long;
     this.#heartbeatMs = options.heartbeatMs;
+    this.#meters = options.meters;
     this.bounded = new BoundedReads(
       {
         respond: (request, ageMs) => this.#respond(request, ageMs),
@@ -123,7 +145,10 @@ export class ReadPath {
 
   /** When the oldest pending request for a read index was made; `NEVER` if there is none. */
   get oldestRequestAt(): Millis {
-    return Math.min(this.#requesters.values()[0]?.requestedAt ?? NEVER, this.#pending?.requestedAt ?? NEVER);
+    return Math.min(
+      this.#requesters.values()[0]?.requestedAt ?? NEVER,
+      this.#pending[0]?.requestedAt ?? NEVER,
+    );
   }
 
   /**
@@ -145,44 +170,55 @@ export class ReadPath {
     return this.throttle.isBlocked(request) || request.minRevision > this.#machine.revision;
   }
 
-  /** Handles a follower's request for a read index. */
-  onReadIndexRequest(peer: MemberId, batch: number, now: Millis): void {
+  /**
+   * Handles a follower's request for a read index. The request may have been delayed for any time, so its
+   * result proves nothing about the age of this node's state, and bounded reads do not learn of it.
+   */
+  onReadIndexRequest(peer: MemberId, { batch, term }: PeerMessageOf<'readIndex'>, now: Millis): void {
     if (!this.#view.isLeader) {
       return this.#deps.peers.send(peer, { type: 'readIndexResponse', batch, index: null });
     }
-    this.#requestReadIndex(
-      { type: 'peer', peer, link: this.#view.linkIdOf(peer), batch, requestedAt: now },
-      now,
-    );
+    const link = this.#view.linkIdOf(peer);
+    const ref = this.#addRequester({ type: 'peer', peer, link, batch, requestedAt: now });
+    this.#raft.step({ type: 'read', ref, awaitedBy: peer, peerTerm: term }, now);
   }
 
   /** Requests one read index for all reads that have arrived since the last request. */
   flush(now: Millis): void {
     const isWanted = this.bounded.needsReadIndex;
     if ((!isWanted && this.#unconfirmed.length === 0) || this.#backoffTimer.at !== NEVER) return;
-    if (this.#view.isLeader) {
-      const requests = this.#unconfirmed.takeAll();
-      if (requests.length > 0 || isWanted) {
-        this.#requestReadIndex({ type: 'clients', requests, requestedAt: now }, now);
-      }
-      return;
-    }
-    const leader = this.#view.reachableLeader;
-    if (leader === null || this.#pending !== null) return;
+    if (!this.#view.hasReachableLeader) return;
+    const dueAt = this.#nextRequestAt(now);
+    this.#intervalTimer.at = now < dueAt ? dueAt : NEVER;
+    if (now < dueAt) return;
     const requests = this.#unconfirmed.takeAll();
     if (requests.length === 0 && !isWanted) return;
-    const batch = this.#nextBatch++;
-    this.#pending = { peer: leader, batch, requestedAt: now, requests };
     this.bounded.onReadIndexRequested(now);
-    this.#deps.peers.send(leader, { type: 'readIndex', batch });
+    const leader = this.#view.reachableLeader;
+    if (leader !== null) return this.#askLeader(leader, requests, now);
+    const ref = this.#addRequester({ type: 'clients', requests, requestedAt: now });
+    this.#raft.step({ type: 'read', ref }, now);
   }
 
-  #requestReadIndex(requester: ReadIndexRequester, now: Millis): void {
+  /** Returns when the open requests allow another one; `NEVER` if that takes a response. */
+  #nextRequestAt(now: Millis): Millis {
+    const newest = this.#pending.at(-1);
+    if (newest === undefined) return now;
+    if (this.#pending.length >= MAX_OPEN_REQUESTS) return NEVER;
+    return newest.requestedAt + Math.ceil(this.#pending.length / OPEN_REQUESTS_PER_DELAY_MS);
+  }
+
+  #askLeader(leader: MemberId, requests: readonly ReadRequest[], now: Millis): void {
+    const batch = this.#nextBatch++;
+    this.#pending.push({ peer: leader, batch, requestedAt: now, requests });
+    if (this.#pending.length === MAX_OPEN_REQUESTS) this.#meters.readIndexLimitHits += 1;
+    this.#deps.peers.send(leader, { type: 'readIndex', batch, term: this.#raft.term });
+  }
+
+  #addRequester(requester: ReadIndexRequester): RequestRef {
     const ref = this.#nextRef++;
     this.#requesters.set(ref, requester);
-    this.bounded.onReadIndexRequested(now);
-    const awaitedBy = requester.type === 'peer' ? requester.peer : null;
-    this.#raft.step({ type: 'read', ref, awaitedBy }, now);
+    return ref;
   }
 
   /** Handles the Raft core's response to a request for a read index. */
@@ -191,25 +227,25 @@ export class ReadPath {
     invariant(requester !== undefined, 'the Raft core must settle each read exactly once');
     this.#requesters.delete(settled.ref);
     const index = settled.type === 'readable' ? settled.index : null;
-    this.#updateBoundedReads(requester.requestedAt, index, now);
     if (requester.type === 'peer') {
       if (requester.link !== this.#view.linkIdOf(requester.peer)) return;
       this.#deps.peers.send(requester.peer, { type: 'readIndexResponse', batch: requester.batch, index });
     } else {
+      this.#updateBoundedReads(requester.requestedAt, index, now);
       this.#respondOrRequeue(requester.requests, index, now);
     }
   }
 
   /**
    * Handles the leader's response to this node's request for a read index. `index` is null if the leader
-   * rejected.
+   * rejected. The response also settles the earlier open requests, whose reads began earlier still.
    */
   onReadIndexResponse(peer: MemberId, batch: number, index: LogIndex | null, now: Millis): void {
-    const pending = this.#pending;
-    if (pending === null || pending.peer !== peer || pending.batch !== batch) return;
-    this.#pending = null;
-    this.#updateBoundedReads(pending.requestedAt, index, now);
-    this.#respondOrRequeue(pending.requests, index, now);
+    const position = this.#pending.findIndex((pending) => pending.peer === peer && pending.batch === batch);
+    for (const { requestedAt, requests } of this.#pending.splice(0, position + 1)) {
+      this.#updateBoundedReads(requestedAt, index, now);
+      this.#respondOrRequeue(requests, index, now);
+    }
   }
 
   #updateBoundedReads(requestedAt: Millis, index: LogIndex | null, now: Millis): void {
@@ -248,13 +284,12 @@ export class ReadPath {
   }
 
   /**
-   * Requeues the reads of the open read index request. Called when the leader has changed or disconnected,
-   * because the request may never get a response.
+   * Requeues the reads of the open read index requests. Called when the leader has changed or disconnected,
+   * because the requests may never get a response.
    */
   requeuePendingReads(): void {
-    if (this.#pending !== null) {
-      for (const request of this.#pending.requests) this.#unconfirmed.push(request);
-      this.#pending = null;
+    for (const { requests } of this.#pending.splice(0)) {
+      for (const request of requests) this.#unconfirmed.push(request);
       this.bounded.onReadIndexFailed();
     }
     this.#backoffTimer.at = NEVER;
@@ -262,7 +297,7 @@ export class ReadPath {
   }
 
   peerDown(peer: MemberId): void {
-    if (this.#pending?.peer === peer) this.requeuePendingReads();
+    if (this.#pending[0]?.peer === peer) this.requeuePendingReads();
     else this.bounded.onLeaderChanged();
   }
 

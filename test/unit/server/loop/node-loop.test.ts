@@ -290,18 +290,20 @@ describe('a single node', () => {
 });
 
 describe('a follower', () => {
-  it('sends one read index request at a time, and reads that arrive in the meantime share the next one', () => {
+  it('sends its term in a read index request, and a later read gets a request of its own', () => {
     const fixture = new LoopFixture(['n1', 'n2', 'n3']);
-    fixture.becomeFollower(10);
+    fixture.becomeFollower(10, 3);
     fixture.receiveFromClient(get(1), 10);
     fixture.settle(10);
     fixture.receiveFromClient(get(2), 11);
     fixture.settle(11);
-    expect(fixture.sent('readIndex')).toEqual([{ type: 'readIndex', batch: 1 }]);
+    expect(fixture.sent('readIndex')).toEqual([
+      { type: 'readIndex', batch: 1, term: 3 },
+      { type: 'readIndex', batch: 2, term: 3 },
+    ]);
     fixture.receiveFromPeer({ type: 'readIndexResponse', batch: 1, index: 0 }, 12);
     fixture.settle(12);
     expect(fixture.responses()).toMatchObject([{ type: 'readResponse', id: 1 }]);
-    expect(fixture.sent('readIndex').at(-1)).toEqual({ type: 'readIndex', batch: 2 });
   });
 
   it('repeats a read index request in a new term, and ignores a late response to the old request', () => {
