@@ -37,6 +37,7 @@ const EDGES = [
   ...jobs(4_701, 1, { minutes: 0.5, load: 'light', kinds: ['paused-clients'] }),
   ...jobs(4_801, 1, { minutes: 0.5, load: 'light', kinds: ['outages'] }),
   ...jobs(4_851, 1, { minutes: 0.5, load: 'light', kinds: ['locks'] }),
+  ...jobs(0, 6, { minutes: 0.5, load: 'light', kinds: ['stale-reads'] }),
   ...jobs(4_901, 8, { minutes: 0.75, load: 'light', kinds: ['other-version', 'wrong-clock', 'slow-disk'] }),
 ];
 /** With clients of the HTTP and etcd APIs. */

@@ -3,6 +3,7 @@ import { ACCESS_RULES } from './access-rules.ts';
 import { ADAPTERS } from './adapters.ts';
 import { ARCHIVE } from './archive.ts';
 import { CLIENT } from './client.ts';
+import { FOLLOWER_READS } from './follower-reads.ts';
 import { HISTORIES } from './histories.ts';
 import { KV } from './kv.ts';
 import { LEVELS } from './levels.ts';
@@ -20,6 +21,7 @@ import { WIRE } from './wire.ts';
 
 export const MUTANTS: readonly Mutant[] = [
   ...CLIENT,
+  ...FOLLOWER_READS,
   ...HISTORIES,
   ...KV,
   ...LEVELS,

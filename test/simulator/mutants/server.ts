@@ -214,17 +214,6 @@ export const SERVER: readonly Mutant[] = [
     detector: { firstSeed: 2, simulator: { snapshots: 'never' } },
   },
   {
-    name: 'server-read-joins-pending-read-index',
-    effect:
-      'A read that arrives while a request to the leader is pending uses its response, although the index can be older than the read. It returns an old value.',
-    file: 'src/server/loop/reads/read-path.ts',
-    find: 'const dueAt = this.#nextRequestAt(now);',
-    replace: `const open = this.#pending.at(-1);
-    if (open !== undefined) return void open.requests.push(...this.#unconfirmed.takeAll());
-    const dueAt = now;`,
-    detector: { test: 'test/unit/server/loop/node-loop.test.ts' },
-  },
-  {
     name: 'server-restore-believes-checksum-alone',
     effect:
       'Chunks of a snapshot file are only checked as a whole. A restore does not report which chunk is corrupt, and uses its contents.',

@@ -60,6 +60,17 @@ export class MessageFaultInjector {
   }
 }
 
+/** Returns the frame without the messages that `isLost` selects; null if none is left. */
+export function dropMessages(
+  frame: Uint8Array,
+  isLost: (message: PeerMessage) => boolean,
+): Uint8Array | null {
+  const decoded = decodePeerFrame(frame, FRAME_LIMITS);
+  if (!decoded.ok) return frame;
+  const left = decoded.value.filter((message) => !isLost(message));
+  return left.length === 0 ? null : encodePeerMessages(left);
+}
+
 function randomKind(faults: MessageFaults, total: number, draws: RandomStream): keyof MessageFaults {
   let drawn = (draws.below(10_000) / 10_000) * total;
   for (const kind of ['dropped', 'doubled', 'delayed', 'replayed'] as const) {

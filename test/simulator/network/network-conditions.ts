@@ -17,6 +17,7 @@
  * - Late copies: a percentage of client writes arrive a second time, after they were answered.
  * - Message faults: Raft messages are dropped, duplicated, delayed or replayed although their frame arrives.
  */
+import type { PeerMessage } from '../../../src/wire/messages/peer-protocol.ts';
 import type { RandomSource, RandomStream } from '../kernel/random.ts';
 
 export type HostName = string;
@@ -88,6 +89,8 @@ export class NetworkConditions {
   readonly lossPercentByHost = new Map<HostName, number>();
   responsesLostPercent = 0;
   lateCopies: DuplicateRate | null = null;
+  /** Selects peer messages that are dropped although their frame arrives. Only scripted runs set it. */
+  isPeerMessageLost: ((to: HostName, message: PeerMessage) => boolean) | null = null;
 
   constructor(random: RandomSource) {
     this.#random = random;

@@ -16,7 +16,7 @@ import type { RandomStream } from '../kernel/random.ts';
 import type { TraceHash } from '../kernel/trace-hash.ts';
 import { WriteDuplicator } from './duplicate-writes.ts';
 import type { HostProcess } from './host-process.ts';
-import { MessageFaultInjector } from './message-faults.ts';
+import { dropMessages, MessageFaultInjector } from './message-faults.ts';
 import type { DuplicateRate, NetworkConditions } from './network-conditions.ts';
 import type { Delivery, SocketNetwork } from './simulated-socket.ts';
 import { SimulatedSocket } from './simulated-socket.ts';
@@ -179,8 +179,14 @@ export class Network implements SocketNetwork {
       }
       return this.#send(pipe, delivery);
     }
+    const { isPeerMessageLost } = this.conditions;
+    const frame =
+      isPeerMessageLost === null
+        ? delivery.bytes
+        : dropMessages(delivery.bytes, (message) => isPeerMessageLost(pipe.to.owner.host, message));
+    if (frame === null) return from.releaseBytes(delivery.bytes.length);
     const { inOrder, later, replays } = this.messageFaults.inject(
-      delivery.bytes,
+      frame,
       this.conditions.linkQuality.messages,
       draws,
     );

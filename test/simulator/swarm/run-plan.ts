@@ -14,6 +14,7 @@ import { ExpensiveRun } from './progress/expensive-run.ts';
 import { FleetRun } from './progress/fleet-run.ts';
 import { MinorityRun } from './progress/minority-run.ts';
 import { QueueRun } from './queue/queue-run.ts';
+import { StaleReadRun } from './reads/stale-read-run.ts';
 import type { RunResult } from './run-result.ts';
 import { type RunOptions, simulate } from './simulation.ts';
 import { TransactRun } from './transact/transact-run.ts';
@@ -31,6 +32,7 @@ const SCENARIOS = [
   ['write order', OrderRun],
   ['outages', OutageRun],
   ['locks', LockRun],
+  ['stale reads', StaleReadRun],
 ] as const;
 
 /**

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 
 import { nodeId } from '../../property/raft/ids.ts';
 import { bytes, Cluster } from './cluster.ts';
+import { members } from './memberships.ts';
 
 test('a read is served when a quorum has confirmed the leader after the read began', () => {
   const cluster = new Cluster('ABC').start();
@@ -225,4 +226,87 @@ test("a read that waits for the no-op is served when the leader's own write comm
   expect(cluster.status('A').readsPending).toBe(1);
   cluster.persistOne('A');
   expect(cluster.takeTrace()).toContain('read 1 can be served at index 1');
+});
+
+/** Gives A a read of `peer`, which reports `peerTerm`. Returns whether A answers it without any response. */
+function isAnsweredAtOnce(cluster: Cluster, peer: string, peerTerm: number | undefined): boolean {
+  cluster.hold(({ to }) => to === 'A');
+  cluster.takeTrace();
+  cluster.input('A', { type: 'read', ref: 9, awaitedBy: nodeId(peer), peerTerm });
+  cluster.settle();
+  return cluster.takeTrace().includes('read 9 can be served');
+}
+
+function elected(names: string, membership = members(names)): Cluster {
+  const cluster = new Cluster(names, {}, membership).start();
+  cluster.run(300);
+  return cluster;
+}
+
+test("a follower's term confirms its own read without a message, and no other read", () => {
+  const cluster = elected('ABC');
+  cluster.cut('A-B', 'A-C');
+  cluster.input('A', { type: 'read', ref: 1 });
+  cluster.settle();
+  cluster.takeTrace();
+  cluster.input('A', { type: 'read', ref: 2, awaitedBy: nodeId('B'), peerTerm: 1 });
+  cluster.settle();
+  expect(cluster.takeTrace().trim()).toBe('300 A read 2 can be served at index 1');
+});
+
+test.for([undefined, 0, 2])(
+  'a follower that reports the term %s does not confirm the leader of term 1',
+  (term) => {
+    expect(isAnsweredAtOnce(elected('ABC'), 'B', term)).toBe(false);
+  },
+);
+
+test.for([
+  { names: 'AB', membership: members('AB'), isQuorum: true },
+  { names: 'ABCD', membership: members('ABC', '', 'D'), isQuorum: true },
+  { names: 'ABCD', membership: members('ACD', '', 'B'), isQuorum: false },
+  { names: 'ABCD', membership: members('ABCD'), isQuorum: false },
+  { names: 'ABCDE', membership: members('ABCDE'), isQuorum: false },
+])(
+  'B confirms its read only if A and B are a quorum of $membership.voters',
+  ({ names, membership, isQuorum }) => {
+    expect(isAnsweredAtOnce(elected(names, membership), 'B', 1)).toBe(isQuorum);
+  },
+);
+
+test.for([
+  { voters: 'ABD', confirming: ['B'] },
+  { voters: 'ADE', confirming: [] },
+  { voters: 'BCD', confirming: [] },
+])(
+  'while the voters change from ABC to $voters, only a follower in both majorities confirms its read',
+  ({ voters, confirming }) => {
+    const confirms = (peer: string): boolean => {
+      const cluster = elected('ABCDE', members('ABC', '', 'DE'));
+      cluster.hold(({ to }) => to === 'A');
+      cluster.input('A', { type: 'reconfigure', membership: members(voters) });
+      return isAnsweredAtOnce(cluster, peer, 1);
+    };
+    expect(['B', 'C', 'D'].filter(confirms)).toEqual(confirming);
+  },
+);
+
+test("a follower does not confirm its read before the leader's no-op is committed", () => {
+  const cluster = new Cluster('ABC').start();
+  cluster.hold(({ type }) => type === 'appendResponse');
+  cluster.run(300);
+  expect(cluster.status('A')).toMatchObject({ role: 'leader', term: 1, commitIndex: 0 });
+  expect(isAnsweredAtOnce(cluster, 'B', 1)).toBe(false);
+});
+
+test('a follower that has lost acknowledged entries does not confirm its read', () => {
+  const cluster = elected('ABC');
+  cluster.propose('A', 'x');
+  cluster.run(50);
+  cluster.crash('B');
+  cluster.disk('B').entries.pop();
+  cluster.restart('B');
+  cluster.run(100);
+  expect(isAnsweredAtOnce(cluster, 'B', 1)).toBe(false);
+  expect(isAnsweredAtOnce(cluster, 'C', 1)).toBe(true);
 });

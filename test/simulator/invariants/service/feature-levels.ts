@@ -49,6 +49,7 @@ export function checkPeerFrames(
 
 function levelOfMessage(message: PeerMessage): number {
   if (message.type === 'clockRequest' || message.type === 'clockResponse') return LEVEL_0_4;
+  if (message.type === 'readIndex' && message.term !== undefined) return LEVEL_0_5;
   const entries = message.type === 'raft' && 'entries' in message.message ? message.message.entries : [];
   return Math.max(INITIAL_FEATURE_LEVEL, ...entries.map(levelOfRules));
 }

@@ -239,6 +239,7 @@ export class SimulatedFaultInjector {
       case 'expensive requests':
       case 'faulty minority':
       case 'paused clients':
+      case 'stale reads':
       case 'write order':
       case 'impaired nodes':
         return true;

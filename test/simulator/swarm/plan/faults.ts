@@ -53,6 +53,8 @@ export type FaultSpec =
   | { readonly kind: 'faulty minority' }
   /** Frozen and sleeping clients, in a run of their own (simulator/swarm/order). */
   | { readonly kind: 'paused clients' }
+  /** Traps for reads through a follower, in a run of their own (simulator/swarm/reads). */
+  | { readonly kind: 'stale reads' }
   /** Writes that are not awaited, in a run of their own (simulator/swarm/order). */
   | { readonly kind: 'write order' }
   /**
@@ -377,4 +379,5 @@ export const FAULT_KINDS: readonly FaultKind[] = [
   'wrong clock',
   'outages',
   'locks',
+  'stale reads',
 ];

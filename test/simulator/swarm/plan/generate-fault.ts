@@ -137,6 +137,7 @@ export function generateFaultSpec(
     case 'expensive requests':
     case 'faulty minority':
     case 'paused clients':
+    case 'stale reads':
     case 'write order':
       return { kind };
     case 'impaired nodes':

@@ -25,11 +25,12 @@ const PERCENT_OF = [
   ['fleet', 15],
   ['expensive requests', 15],
   ['faulty minority', 15],
-  // Runs only if `--faults` names it, so that it adds no time to the recorded seeds.
+  // A kind with 0 runs only if `--faults` names it, so that it adds no time to the recorded seeds.
   ['paused clients', 0],
   ['write order', 20],
   ['outages', 20],
   ['locks', 15],
+  ['stale reads', 0],
 ] as const;
 
 export const LIFECYCLE_FAULT_KINDS: readonly FaultKind[] = PERCENT_OF.map(([kind]) => kind);
@@ -83,6 +84,7 @@ export function generateLifecycleFaults(
       kind === 'expensive requests' ||
       kind === 'faulty minority' ||
       kind === 'paused clients' ||
+      kind === 'stale reads' ||
       kind === 'write order' ||
       kind === 'outages' ||
       kind === 'locks'

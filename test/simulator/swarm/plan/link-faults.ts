@@ -117,6 +117,7 @@ export function blockedLinks(spec: FaultSpec, self: HostName, hosts: HostNames):
     case 'expensive requests':
     case 'faulty minority':
     case 'paused clients':
+    case 'stale reads':
     case 'write order':
     case 'impaired nodes':
       return [];

@@ -122,6 +122,14 @@ test('votes of a peer are ignored while it reports fewer durable writes than thi
   expect(n1.hears({ type: 'durableWrites', writes: 21 }, VOTE)).toContain(VOTE);
 });
 
+test('a request for a read index loses its term if the peer runs on an older copy', () => {
+  const n1 = new CountingNode(1, { n2: 20 });
+  const request: LinkMessage = { type: 'readIndex', batch: 7, term: 3 };
+  expect(n1.hears({ type: 'durableWrites', writes: 20 }, request)).toContain(request);
+  n1.hears({ type: 'durableWrites', writes: 19 });
+  expect(n1.hears(request)).toEqual([{ type: 'readIndex', batch: 7 }]);
+});
+
 test('a node detects that it runs on an old copy of its data when a peer remembers a higher write count', () => {
   const n1 = new CountingNode(19);
   n1.hears({ type: 'rememberedWrites', writes: 19 });

@@ -13,7 +13,7 @@ import type { RunPlan } from '../../../simulator/swarm/plan/plan.ts';
 
 const SEEDS = Array.from({ length: 200 }, (_, seed) => seed);
 /** The kinds that a seed can get without `--faults`. */
-const DEFAULT_KINDS = FAULT_KINDS.filter((kind) => kind !== 'paused clients');
+const DEFAULT_KINDS = FAULT_KINDS.filter((kind) => kind !== 'paused clients' && kind !== 'stale reads');
 
 function kindsOf(plans: readonly RunPlan[]): readonly string[] {
   return [...new Set(plans.flatMap(({ faults }) => faults.map(({ spec }) => spec.kind)))].toSorted();
