@@ -4,6 +4,7 @@
  * the newest acknowledged value, or an error.
  */
 import { createDb, type Db } from '../../../../src/client/db.ts';
+import { LINK_TUNING } from '../../../../src/transport/peers/link-tuning.ts';
 import { QuorateError } from '../../../../src/wire/errors.ts';
 import { formatEndpoint } from '../../../../src/wire/names/endpoints.ts';
 import { InvariantViolation, type Observation } from '../../invariants/model/invariant.ts';
@@ -30,7 +31,7 @@ const TIMING = { heartbeatMs: 50, minElectionTimeoutMs: 300, maxElectionTimeoutM
 const KEY = 'counter';
 const READ_TIMEOUT_MS = 2_000;
 const WRITE_TIMEOUT_MS = 30_000;
-const MAX_STALENESS_MS = 500;
+const MAX_STALENESS_MS = 100;
 /** At this clock rate, no timeout of a node expires during the run. */
 const SLOW_CLOCK_RATE = 0.001;
 
@@ -111,18 +112,25 @@ export class StaleReadRun extends OperatorScenario {
     await Promise.all([first, this.#read(reader, follower)]);
   }
 
-  /** The follower's request waits in the socket of a paused leader, while the others replace that leader. */
+  /**
+   * The follower's request waits in the socket of a paused leader, while the others replace that leader. Their
+   * clocks are fast, because a leader steps down after a pause of a whole election timeout.
+   */
   async #delayRequestUntilDeposed({ leader, follower, third }: Roles): Promise<void> {
     const reader = this.#connect([follower]);
     await this.#read(reader, follower);
-    leader.pause(2 * WRITE_TIMEOUT_MS);
+    const pauseMs = TIMING.maxElectionTimeoutMs - TIMING.heartbeatMs;
+    leader.pause(pauseMs);
+    const resumed = this.operator.pause(pauseMs);
+    for (const node of [follower, third]) node.setClockRate(5);
     const delayed = this.#read(reader, follower);
     await this.operator.pause(10);
     this.#partition([leader]);
-    await this.#write(this.#connect([follower, third]));
-    await delayed;
-    await this.operator.pause(2 * MAX_STALENESS_MS);
-    leader.resume();
+    await this.until(
+      () => follower.isLeader || third.isLeader,
+      () => this.operator.pause(10),
+    );
+    await Promise.all([this.#write(reader), delayed, resumed]);
     await this.#read(this.#connect([leader]), leader, MAX_STALENESS_MS);
   }
 
@@ -156,13 +164,21 @@ export class StaleReadRun extends OperatorScenario {
     await this.#write(this.#connect([follower, third]));
     conditions.isPeerMessageLost = (to, { type }) => to === leader.id && type === 'raft';
     this.#partition([leader, follower]);
-    await this.operator.pause(3_000);
+    await this.#letRedial(leader);
     follower.crash('kill');
     await this.operator.pause(100);
     follower.disk.restore(copy);
     conditions.isPeerMessageLost = (_to, { type }) => type === 'rememberedWrites';
     follower.start();
+    await this.#letRedial(leader);
     await this.#read(this.#connect([follower]), follower);
+  }
+
+  /** Advances a slow clock past the backoff of a closed connection, and waits for the handshake. */
+  async #letRedial(node: SimulatedNode): Promise<void> {
+    await this.operator.pause(100);
+    node.jumpClock(LINK_TUNING.maxBackoffMs);
+    await this.operator.pause(100);
   }
 
   async #keepThreeVoters(roles: Roles): Promise<void> {
