@@ -96,6 +96,22 @@ test('no call of either SDK fails while two nodes are upgraded and rolled back, 
   await agreedState(nodes);
 });
 
+test('followers of both versions serve concurrent linearizable reads under a leader of either', async () => {
+  await using cluster = await startCluster({ main: old.main });
+  for (const node of cluster.nodes.slice(1)) await replace(cluster, node, THIS_BUILD);
+  const writer = await cluster.connect();
+  for (const leader of ['n1', 'n2']) {
+    await transfer(cluster, leader);
+    for (const node of cluster.nodes) {
+      await using reader = await connectSdk(node.client, { discover: false });
+      const value = `${leader} leads, ${node.id} reads`;
+      await writer.put('key', value);
+      const entries = await Promise.all(Array.from({ length: 20 }, () => reader.get('key')));
+      expect(new Set(entries.map((entry) => entry?.text()))).toEqual(new Set([value]));
+    }
+  }
+});
+
 // Guarantees: QUEUE-16
 test('a queue can be paused from level 0.4 on, and a worker of 0.3 obeys that through a failover', async () => {
   const first = await provideEarlierBuild(FIRST_RELEASE);

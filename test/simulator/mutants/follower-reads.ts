@@ -1,4 +1,5 @@
 /** Mutants in reads that a follower confirms with its own term. The simulator must see a stale read for each. */
+import { OLD_NODE_UNDERSTANDS } from '../invariants/service/feature-levels.ts';
 import { NO_STALE_READ, TRAPS } from '../swarm/reads/stale-read-run.ts';
 import type { Detector, Mutant } from './mutant.ts';
 
@@ -22,6 +23,7 @@ export const FOLLOWER_READS: readonly Mutant[] = [
     file: LEADER,
     find: 'peerTerm === core.currentTerm &&',
     replace: '',
+    // A follower asks only the leader of its own term, so the check matters where the gate has removed the term.
     detector: trap('older copy'),
   },
   {
@@ -101,6 +103,6 @@ export const FOLLOWER_READS: readonly Mutant[] = [
     file: 'src/server/cluster/peers.ts',
     find: 'this.levels.isSharedWith(peer, LEVEL_0_5) ?',
     replace: 'LEVEL_0_5 > 0 ?',
-    detector: { simulator: { kinds: ['other-version'] } },
+    detector: { simulator: { load: 'light', kinds: ['other-version'] }, invariant: OLD_NODE_UNDERSTANDS },
   },
 ];
