@@ -254,42 +254,34 @@ test("a follower's term confirms its own read without a message, and no other re
   expect(cluster.takeTrace().trim()).toBe('300 A read 2 can be served at index 1');
 });
 
-test.for([undefined, 0, 2])(
-  'a follower that reports the term %s does not confirm the leader of term 1',
-  (term) => {
-    expect(isAnsweredAtOnce(elected('ABC'), 'B', term)).toBe(false);
-  },
-);
+test('a follower that reports another term, or none, does not confirm the leader of term 1', () => {
+  const terms = [undefined, 0, 1, 2];
+  expect(terms.filter((term) => isAnsweredAtOnce(elected('ABC'), 'B', term))).toEqual([1]);
+});
 
-test.for([
-  { names: 'AB', membership: members('AB'), isQuorum: true },
-  { names: 'ABCD', membership: members('ABC', '', 'D'), isQuorum: true },
-  { names: 'ABCD', membership: members('ACD', '', 'B'), isQuorum: false },
-  { names: 'ABCD', membership: members('ABCD'), isQuorum: false },
-  { names: 'ABCDE', membership: members('ABCDE'), isQuorum: false },
-])(
-  'B confirms its read only if A and B are a quorum of $membership.voters',
-  ({ names, membership, isQuorum }) => {
-    expect(isAnsweredAtOnce(elected(names, membership), 'B', 1)).toBe(isQuorum);
-  },
-);
+test('B confirms its read only if A and B are a quorum', () => {
+  const confirms = (voters: string, learners = ''): boolean =>
+    isAnsweredAtOnce(elected(voters + learners, members(voters, '', learners)), 'B', 1);
+  expect(['AB', 'ABC', 'ABCD', 'ABCDE'].filter((voters) => confirms(voters))).toEqual(['AB', 'ABC']);
+  expect(confirms('ABC', 'DE')).toBe(true);
+  expect(confirms('ACD', 'B')).toBe(false);
+});
 
-test.for([
-  { voters: 'ABD', confirming: ['B'] },
-  { voters: 'ADE', confirming: [] },
-  { voters: 'BCD', confirming: [] },
-])(
-  'while the voters change from ABC to $voters, only a follower in both majorities confirms its read',
-  ({ voters, confirming }) => {
-    const confirms = (peer: string): boolean => {
-      const cluster = elected('ABCDE', members('ABC', '', 'DE'));
-      cluster.hold(({ to }) => to === 'A');
-      cluster.input('A', { type: 'reconfigure', membership: members(voters) });
-      return isAnsweredAtOnce(cluster, peer, 1);
-    };
-    expect(['B', 'C', 'D'].filter(confirms)).toEqual(confirming);
-  },
-);
+/** Returns the followers that confirm their reads while the voters change from ABC to `voters`. */
+function confirmingDuringChangeTo(voters: string): readonly string[] {
+  return ['B', 'C', 'D'].filter((peer) => {
+    const cluster = elected('ABCDE', members('ABC', '', 'DE'));
+    cluster.hold(({ to }) => to === 'A');
+    cluster.input('A', { type: 'reconfigure', membership: members(voters) });
+    return isAnsweredAtOnce(cluster, peer, 1);
+  });
+}
+
+test('while the voters change, only a follower in both majorities confirms its read', () => {
+  expect(confirmingDuringChangeTo('ABD')).toEqual(['B']);
+  expect(confirmingDuringChangeTo('ADE')).toEqual([]);
+  expect(confirmingDuringChangeTo('BCD')).toEqual([]);
+});
 
 test("a follower does not confirm its read before the leader's no-op is committed", () => {
   const cluster = new Cluster('ABC').start();
