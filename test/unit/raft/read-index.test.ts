@@ -259,9 +259,11 @@ test('a follower that reports another term, or none, does not confirm the leader
   expect(terms.filter((term) => isAnsweredAtOnce(elected('ABC'), 'B', term))).toEqual([1]);
 });
 
+function confirms(voters: string, learners = ''): boolean {
+  return isAnsweredAtOnce(elected(voters + learners, members(voters, '', learners)), 'B', 1);
+}
+
 test('B confirms its read only if A and B are a quorum', () => {
-  const confirms = (voters: string, learners = ''): boolean =>
-    isAnsweredAtOnce(elected(voters + learners, members(voters, '', learners)), 'B', 1);
   expect(['AB', 'ABC', 'ABCD', 'ABCDE'].filter((voters) => confirms(voters))).toEqual(['AB', 'ABC']);
   expect(confirms('ABC', 'DE')).toBe(true);
   expect(confirms('ACD', 'B')).toBe(false);

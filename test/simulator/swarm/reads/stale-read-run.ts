@@ -182,11 +182,7 @@ export class StaleReadRun extends OperatorScenario {
   }
 
   async #keepThreeVoters(roles: Roles): Promise<void> {
-    const isDone = ({ running }: SimulatedNode): boolean => {
-      const membership = running?.runtime?.raft.membership;
-      return membership?.voters.length === 3 && membership.outgoing.length === 0;
-    };
-    await this.#placeThreeVoters(roles, () => this.nodes.every(isDone));
+    await this.#placeThreeVoters(roles, () => this.nodes.every(knowsThreeVoters));
     // A log write stores the commit index, so that a copy of a directory knows the membership to be committed.
     await this.#write(this.#connect([roles.leader]));
     await this.operator.pause(500);
@@ -254,4 +250,9 @@ export class StaleReadRun extends OperatorScenario {
       this.count('trapped reads that failed');
     }
   }
+}
+
+function knowsThreeVoters({ running }: SimulatedNode): boolean {
+  const membership = running?.runtime?.raft.membership;
+  return membership?.voters.length === 3 && membership.outgoing.length === 0;
 }
