@@ -517,13 +517,8 @@ export class RequestTracker {
       settleSequence(request, response);
       this.#grants.settle(request, response.response.type === 'failure' ? 'failed' : 'succeeded');
     }
-    this.#deliverResult(request, {
-      id: request.id,
-      receiver: request.receiver,
-      node: request.node,
-      ok: true,
-      response,
-    });
+    const { id, receiver, node } = request;
+    this.#deliverResult({ id, receiver, node, ok: true, response });
   }
 
   #fail(request: PendingRequest, error: QuorateError): void {
@@ -532,7 +527,7 @@ export class RequestTracker {
     this.#remove(request);
     this.#grants.settle(request, 'failed');
     const { id, receiver, node } = request;
-    this.#deliverResult(request, {
+    this.#deliverResult({
       id,
       receiver,
       node,
@@ -541,8 +536,8 @@ export class RequestTracker {
     });
   }
 
-  #deliverResult({ receiver }: PendingRequest, settlement: RequestResult): void {
-    if (typeof receiver === 'function') receiver(settlement);
+  #deliverResult(settlement: RequestResult): void {
+    if (typeof settlement.receiver === 'function') settlement.receiver(settlement);
     else this.#settled.push(settlement);
   }
 

@@ -30,7 +30,6 @@ import type { RevisionRollbackDetector } from './state/rollback-detector.ts';
 import {
   chooseWatchConnection,
   hasCloserWatchConnection,
-  hasOtherUsableConnection,
   ignoresDistance,
   type UsableConnections,
 } from './state/routing.ts';
@@ -147,7 +146,7 @@ export class WatchTracker {
   ): string | null {
     const watch = link.watches.get(id);
     // Ignore a late message for a watch that was closed or has moved to another node.
-    if (watch?.attachment === undefined || watch.attachment === null) return null;
+    if (!watch?.attachment) return null;
     watch.attachment.lastEventAt = now;
     if (this.#unaccepted.delete(watch)) watch.onAccepted(watch.attachment);
     const { next } = watch;
@@ -223,7 +222,7 @@ export class WatchTracker {
     for (const link of links) {
       if (link.watches.size === 0) link.watchesMoveAt = null;
       else if (routes.links.includes(link)) this.#moveWatchesIfFar(link, routes, now);
-      else if (hasOtherUsableConnection(link, routes)) this.#moveWatchesIfSilent(link, now);
+      else if (routes.links.length > 0) this.#moveWatchesIfSilent(link, now);
     }
     if (now >= this.#nextCheck) this.#retryStalledWatches(now);
     for (const watch of this.#waiting) {

@@ -21,13 +21,10 @@ export class RequestIdAllocator {
 
   /** Returns the next id that is not in use according to `open`. Wraps around at the end of the range. */
   take(open: { has(id: number): boolean }): number {
-    while (open.has(this.#next)) this.#next = this.#nextIdAfter(this.#next);
-    const id = this.#next;
-    this.#next = this.#nextIdAfter(id);
-    return id;
-  }
-
-  #nextIdAfter(id: number): number {
-    return id === this.#last ? this.#first : id + 1;
+    for (;;) {
+      const id = this.#next;
+      this.#next = id === this.#last ? this.#first : id + 1;
+      if (!open.has(id)) return id;
+    }
   }
 }

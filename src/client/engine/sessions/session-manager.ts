@@ -141,8 +141,9 @@ export class SessionManager {
    * expire, so that another client can look up the outcome with `db.resolve`.
    */
   closeOperation(): Uint8Array | null {
-    if (this.#state.kind !== 'open' || this.#state.sequences.hasUnknown) return null;
-    return encodeOperation({ type: 'sessionClose', id: this.#state.sequences.session });
+    const { current } = this;
+    if (current === null || current.hasUnknown) return null;
+    return encodeOperation({ type: 'sessionClose', id: current.session });
   }
 
   /** Brings the next renewal forward, because the session has aged while the host slept. */
@@ -153,7 +154,7 @@ export class SessionManager {
 
   /** Forgets a session that has expired. The next write opens a new session. */
   lost(session: bigint): void {
-    if (this.#state.kind !== 'open' || this.#state.sequences.session !== session) return;
+    if (this.current?.session !== session) return;
     this.#state = { kind: 'none' };
     this.#renewAt = Infinity;
   }
@@ -170,9 +171,10 @@ export class SessionManager {
     const mayOpen =
       this.#state.kind === 'none' || (this.#state.kind === 'rejected' && now >= this.#state.retryAt);
     if (mayOpen && wanted()) this.#open(now);
-    this.current?.scheduleAck(now);
-    if (this.#state.kind !== 'open' || now < this.wakeAt) return;
-    const { session } = this.#state.sequences;
+    const { current } = this;
+    current?.scheduleAck(now);
+    if (current === null || now < this.wakeAt) return;
+    const { session } = current;
     const timeoutMs =
       now < this.#renewAt
         ? ACK_TIMEOUT_MS
@@ -180,12 +182,12 @@ export class SessionManager {
     this.#renewAt = Infinity;
     this.#requestedAt = now;
     const renew = encodeOperation({ type: 'sessionRenew', ids: [session] });
-    const acknowledges = { session, sequence: this.#state.sequences.takeAck() };
+    const acknowledges = { session, sequence: current.takeAck() };
     const payload = { kind: 'repeat', operation: renew, acknowledges } as const;
     this.#requests.submit(payload, timeoutMs, now, (settlement) => {
       const response = operationResponseOf(settlement);
       if (response?.type === 'sessionRenew' && response.ttlsMs[0] === 0) return this.lost(session);
-      if (this.#state.kind !== 'open' || this.#state.sequences.session !== session) return;
+      if (this.current?.session !== session) return;
       const isRenewed = response?.type === 'sessionRenew';
       this.#renewAt =
         this.#requestedAt +

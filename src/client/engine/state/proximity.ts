@@ -75,7 +75,7 @@ interface MeasuredConnection {
 export function nearestConnections<Link extends MeasuredConnection>(links: readonly Link[]): readonly Link[] {
   const led = preferMatching(links, ({ view }) => view.leader !== null);
   const current = preferHealthyDisks(preferMatching(led, ({ isBehind }) => !isBehind));
-  const nearestMs = current.reduce((ms, { roundTrip }) => Math.min(ms, roundTrip.atMostMs), Infinity);
+  const nearestMs = Math.min(...current.map(({ roundTrip }) => roundTrip.atMostMs));
   const limitMs = Math.max(nearestMs + PROXIMITY_MARGIN_MS, nearestMs * PROXIMITY_FACTOR);
   return current.filter(({ roundTrip }) => roundTrip.atLeastMs <= limitMs);
 }

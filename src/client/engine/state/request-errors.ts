@@ -116,7 +116,7 @@ export function currentFailureOutcome(request: PendingRequest): Outcome {
  * effect.
  */
 export function withAmbiguousOutcome(request: PendingRequest, error: QuorateError): QuorateError {
-  if (!hasUnknownAttempt(request) || !isWrite(request) || error.outcome !== 'not-applied') return error;
+  if (!hasUnknownAttempt(request) || error.outcome !== 'not-applied') return error;
   const message = `${error.message}; an earlier attempt may have been applied`;
   return new QuorateError(error.code, message, { outcome: 'unknown', details: error.details, cause: error });
 }

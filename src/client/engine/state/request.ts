@@ -240,7 +240,7 @@ function sequenceOf({ slot }: PendingRequest): number {
   return slot.sequence;
 }
 
-const MAY_FAIL: ReadonlySet<string> = new Set(['get', 'historical', 'txn']);
+const MAY_FAIL: readonly string[] = ['get', 'historical', 'txn'];
 
 /**
  * Whether the response has the type and shape that the request expects. If not, the node has violated the
@@ -251,7 +251,7 @@ export function matchesRequest(request: PendingRequest, message: NodeResponse): 
   if (payload.kind !== 'read') return payload.kind !== 'connect' && message.type === 'writeResponse';
   if (message.type !== 'readResponse') return false;
   // Only the query types in `MAY_FAIL` can return a failure, such as a compacted revision or a size limit.
-  if (message.result.type === 'failure') return MAY_FAIL.has(payload.query.type);
+  if (message.result.type === 'failure') return MAY_FAIL.includes(payload.query.type);
   if (message.result.type !== payload.query.type) return false;
   if (message.result.type !== 'get' || payload.query.type !== 'get') return true;
   return message.result.records.length === payload.query.keys.length;

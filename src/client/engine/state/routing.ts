@@ -93,10 +93,6 @@ export function roomForMovedReads({ links, leader }: UsableConnections): number 
   return followers.reduce((room, { inFlight }) => room + Math.max(0, MAX_MOVED_READS - inFlight), 0);
 }
 
-export function hasOtherUsableConnection(to: NodeConnection, routes: UsableConnections): boolean {
-  return routes.links.some((link) => link !== to);
-}
-
 function leastBusy(links: readonly NodeConnection[]): NodeConnection | null {
   let best: NodeConnection | null = null;
   for (const link of links) if (best === null || link.inFlight < best.inFlight) best = link;
