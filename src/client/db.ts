@@ -31,8 +31,8 @@ const NO_OPTIONS = {};
 
 /**
  * A client of a cluster, returned by `connect`. Calls may run concurrently, so one client can serve a whole
- * application. Writes and linearizable reads go to the leader. Other reads and watches go to the nearest
- * nodes that are up to date.
+ * application. Writes go to the leader, and so do linearizable reads unless a nearby follower serves them
+ * faster. Other reads and watches go to the nearest nodes that are up to date.
  *
  * **Errors.** A failed call rejects with a `QuorateError`. Each method lists its specific error codes, and
  * {@link CallOptions} lists the codes that any request can fail with.

@@ -6,6 +6,7 @@ import type { Millis } from '../../base/clock.ts';
 import { type QuorateError, withoutStackTrace } from '../../wire/errors.ts';
 import { errorFromFailedMessage } from '../../wire/messages/failure-to-error.ts';
 import { peekOperationType } from '../../wire/operations/header.ts';
+import { FollowerReads, PROBE } from './follower-reads.ts';
 import type { RequestTrackerOptions } from './options.ts';
 import { PendingGrants } from './queues/pending-grants.ts';
 import { SendQueues } from './queues/send-queues.ts';
@@ -77,6 +78,7 @@ export class RequestTracker {
   readonly #budget = new RetryBudget();
   readonly #order = new WriteOrder();
   readonly #grants = new PendingGrants();
+  readonly #followerReads = new FollowerReads(this.#open, (link, now) => this.#sendProbe(link, now));
   readonly waiting = new SendQueues(this.#open);
   readonly #connectCalls = new Set<PendingRequest>();
   /** Opens and renews the client's session; null if sessions are disabled. */
@@ -171,6 +173,7 @@ export class RequestTracker {
     if (!isConsistent) return true;
     if (inFlight === undefined) this.#outbox.cancel(request);
     else link.onResponse(request, now);
+    if (request.payload === PROBE) this.#followerReads.onProbeResponse(link, now);
     const action = message.type === 'writeResponse' ? decideRetry(request, message, this.sessions) : 'final';
     if (action === 'final') {
       this.waiting.answered(request, now);
@@ -224,9 +227,10 @@ export class RequestTracker {
     // maximum, or after progress.
     const isOver =
       error.code === 'TIMEOUT' && this.waiting.updateDeadline(request) - now < MIN_RESEND_DELAY_MS;
-    const mayRetry = this.#retry && safe && error.retryable && !isOver;
+    const mayRetry = this.#retry && safe && error.retryable && !isOver && request.payload !== PROBE;
     if (!error.retryable) this.waiting.answered(request, now);
     if (!mayRetry) return this.#fail(request, failures.finalError(request, error));
+    this.#followerReads.onFailure(request, now);
     link.release(request);
     if (error.outcome !== 'not-applied') request.outcomeUnknown = isWrite(request);
     // If the write was certainly not applied, release its session sequence number; the retry gets a new one.
@@ -239,7 +243,7 @@ export class RequestTracker {
     const isBusy = isBehindDownload || (isWrite(request) && error.code === 'OVERLOADED');
     request.avoid = isBusy && link.isLeader ? null : link;
     const atLeastMs = error.details.retryAfterMs ?? 0;
-    const leaves = error.code === 'SHUTTING_DOWN' && request.attempts === 1;
+    const leaves = request.isFollowerRead || (error.code === 'SHUTTING_DOWN' && request.attempts === 1);
     const delayMs = leaves ? 0 : atLeastMs + retryDelayMs(request.attempts, this.#random);
     this.waiting.delay(request, now + delayMs);
   }
@@ -335,6 +339,7 @@ export class RequestTracker {
   resendPending(links: Iterable<NodeConnection>, routes: UsableConnections, now: Millis): void {
     if (!this.#retry) return;
     scheduleResends(links, routes.term, this.#open, now);
+    for (const request of this.#open.dueBy(now)) this.#followerReads.onFailure(request, now);
     let readRoom = routes.leader?.isDownloading(now) === true ? roomForMovedReads(routes) : Infinity;
     for (const request of this.#open.dueBy(now)) {
       if (request.phase.at !== 'inFlight') continue;
@@ -353,7 +358,7 @@ export class RequestTracker {
         continue;
       }
       link.release(request);
-      if (isRenewalRequest(request.payload)) {
+      if (request.isFollowerRead || isRenewalRequest(request.payload)) {
         // Leave this attempt open, because the next node may be even slower.
         request.earlierLinks ??= new Set();
         request.earlierLinks.add(link);
@@ -376,7 +381,10 @@ export class RequestTracker {
       hasFreeSequence(this.sessions) && routes.writeLink?.isFullOfWrites(write) !== true;
     for (const queue of this.waiting.queues(canSend)) {
       for (const request of queue) {
-        const link = chooseConnection(request, routes);
+        // Without retries, a late follower could not be left.
+        const follower = this.#retry ? this.#followerReads.choose(request, routes, now) : null;
+        request.isFollowerRead = follower !== null;
+        const link = follower ?? chooseConnection(request, routes);
         if (link === null || (this.#history.state === 'verifying' && isWrite(request))) break;
         this.#sendOrPostpone(request, link, now);
       }
@@ -434,6 +442,12 @@ export class RequestTracker {
     });
   }
 
+  /** A probe times out before it would be resent to another node. */
+  #sendProbe(link: NodeConnection, now: Millis): void {
+    const probe = this.#open.get(this.submit(PROBE, MIN_RESEND_DELAY_MS, now, () => {}));
+    if (probe !== undefined) this.#sendOrPostpone(probe, link, now);
+  }
+
   #send(
     request: PendingRequest,
     predecessors: readonly PendingRequest[],
@@ -452,7 +466,7 @@ export class RequestTracker {
     request.attempts += 1;
     request.slot?.sent();
     this.#order.sent(request);
-    request.skipsBudget = false;
+    request.skipsBudget = request.isFollowerRead;
     const leftMs = this.waiting.updateDeadline(request) - now;
     link.add(request, now);
     // A node closes a connection that has two open requests with the same ID.
@@ -461,7 +475,8 @@ export class RequestTracker {
     if (this.#retry) {
       // A renewal cannot wait for a long upload, and a second copy of it costs little.
       const earliestAt = isRenewalRequest(payload) ? now : link.arrivesBy(request);
-      this.#open.setTimer(request, Math.max(now + resendAfterMs(leftMs), earliestAt));
+      const waitMs = request.isFollowerRead ? this.#followerReads.leaderMs : resendAfterMs(leftMs);
+      this.#open.setTimer(request, Math.max(now + waitMs, earliestAt));
     }
     this.waiting.unblock(request);
     const message = toClientMessage(request, serverTimeoutMs(leftMs), predecessors);

@@ -57,6 +57,16 @@ export const ROUND_TRIP_SAMPLES = 8;
  * same node of their URL.
  */
 export const HANDSHAKE_RTT_TOLERANCE_MS = 20;
+/**
+ * How often a client that is far from the leader compares its linearizable reads with those of a follower. It
+ * also stays with the leader for this long after the follower was late.
+ */
+export const FOLLOWER_PROBE_INTERVAL_MS = 10_000;
+/**
+ * A follower with this many requests in flight gets no further linearizable reads. This bounds the reads that
+ * are sent twice, outside the retry budget, when it is late.
+ */
+export const MAX_FOLLOWER_READS = 128;
 /** A node is behind if it lacks a revision that another node reported at least this long ago. */
 export const MAX_REPLICATION_LAG_MS = 1_000;
 /**

@@ -328,7 +328,7 @@ export class NodeConnection {
   /** Measures the round trip, if this is the response to the newest ping. */
   onPong(nonce: number, now: Millis): void {
     if (nonce !== this.#nonce) return;
-    this.roundTrip.addPing(now - this.#lastPingAt);
+    this.roundTrip.add(now - this.#lastPingAt);
     this.#lastSentAt = Math.max(this.#lastSentAt, this.#lastPingAt);
     this.#answeredSentAt = Math.max(this.#answeredSentAt, this.#lastPingAt);
   }

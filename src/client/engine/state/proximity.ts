@@ -32,7 +32,7 @@ export class RoundTripEstimator {
     this.#recentMs = [handshakeMs];
   }
 
-  addPing(tookMs: Millis): void {
+  add(tookMs: Millis): void {
     this.#recentMs = [...this.#recentMs, tookMs].slice(-ROUND_TRIP_SAMPLES);
     this.atMostMs = Math.min(...this.#recentMs);
     this.atLeastMs = this.atMostMs;
@@ -76,8 +76,12 @@ export function nearestConnections<Link extends MeasuredConnection>(links: reado
   const led = preferMatching(links, ({ view }) => view.leader !== null);
   const current = preferHealthyDisks(preferMatching(led, ({ isBehind }) => !isBehind));
   const nearestMs = Math.min(...current.map(({ roundTrip }) => roundTrip.atMostMs));
-  const limitMs = Math.max(nearestMs + PROXIMITY_MARGIN_MS, nearestMs * PROXIMITY_FACTOR);
-  return current.filter(({ roundTrip }) => roundTrip.atLeastMs <= limitMs);
+  return current.filter(({ roundTrip }) => roundTrip.atLeastMs <= nearLimitMs(nearestMs));
+}
+
+/** Returns the longest time that is not clearly longer than `shortestMs`. */
+export function nearLimitMs(shortestMs: Millis): Millis {
+  return Math.max(shortestMs + PROXIMITY_MARGIN_MS, shortestMs * PROXIMITY_FACTOR);
 }
 
 /** Leaves out the nodes whose disk is degraded, provided that one of the other nodes has a leader. */

@@ -87,8 +87,13 @@ export interface PendingRequest {
    * The connection on which the last attempt failed. The next attempt uses it only if all others are full.
    */
   avoid: NodeConnection | null;
-  /** The connections on which earlier attempts of a renewal are still open. Null until one is resent. */
+  /**
+   * The connections on which earlier attempts of a renewal or a follower read are still open. Null until one
+   * is resent.
+   */
   earlierLinks: Set<NodeConnection> | null;
+  /** True if the latest attempt went to a follower because it is faster than the leader (follower-reads.ts). */
+  isFollowerRead: boolean;
   /**
    * True if the next attempt bypasses the retry budget, the token bucket that limits retries. It is set if
    * the request already has its token, or if the retry is not caused by overload, as after a change of
@@ -152,6 +157,7 @@ export function newRequest(
     seenBefore: 0,
     avoid: null,
     earlierLinks: null,
+    isFollowerRead: false,
     skipsBudget: false,
     outcomeUnknown: false,
     slot: null,

@@ -39,7 +39,8 @@ export function computeRoutes(
 }
 
 /**
- * Chooses the connection for a request, or returns null if the request must wait.
+ * Chooses the connection for a request, or returns null if the request must wait. A linearizable read gets
+ * here unless follower-reads.ts has chosen a follower for it.
  *
  * A request that needs the leader goes to the leader. If the leader's connection is full, the request waits,
  * because other nodes would only forward it to the leader. If the leader is not available, a write goes to
