@@ -121,3 +121,5 @@ jobs:
       - run: node scripts/bench/store-size.ts --keys 20000
       - run: node scripts/bench/fleet-restarts.ts --clients 50
       - run: node scripts/bench/many-clients.ts
+      - run: node scripts/bench/zones.ts --round-trips 20 --rounds 1
+      - run: node scripts/bench/zone-faults.ts --round-trips 60 --seconds 1

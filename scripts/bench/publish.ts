@@ -1,8 +1,8 @@
 /**
- * Writes docs/reference/benchmarks.md and its chart from two runs, on a local disk and in a cloud. Their raw
- * figures are in the directory beside the page.
+ * Writes docs/reference/benchmarks.md and its chart from three runs: on a local disk, in a cloud and between
+ * zones. Their raw figures are in the directory beside the page.
  */
-import { writeFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 
 import { chart, type Row } from './chart.ts';
@@ -10,10 +10,12 @@ import { COSTS, FIGURES, type FigureName } from './figure-names.ts';
 import { comparison, measuredWorkloads, ratiosOf } from './report.ts';
 import { type Run, readRun, writeRun } from './results.ts';
 import type { Workload } from './scenarios/contract.ts';
+import { type ZoneRun, zoneReport } from './zones/report.ts';
 
 const DOCS = new URL('../../docs/reference/', import.meta.url);
 const LOCAL_FILE = fileURLToPath(new URL('benchmarks/local.json', DOCS));
 const CLOUD_FILE = fileURLToPath(new URL('benchmarks/cloud.json', DOCS));
+export const ZONES_FILE: string = fileURLToPath(new URL('benchmarks/zones.json', DOCS));
 
 const CHART_TITLE = 'Quorate relative to etcd';
 
@@ -24,12 +26,17 @@ export function publishedFileOf({ cloud }: { readonly cloud?: string }): string 
 /** Replaces the published run of the same kind, and keeps the other. */
 export async function publish(run: Run): Promise<void> {
   writeRun(publishedFileOf(run), run);
+  await writePage();
+}
+
+export async function writePage(): Promise<void> {
+  const zones: ZoneRun = JSON.parse(await readFile(ZONES_FILE, 'utf8'));
   const runs = await Promise.all([LOCAL_FILE, CLOUD_FILE].map(readRun));
   const rows = measuredWorkloads(...runs)
     .flatMap((workload) => workload.compared.map((name) => rowOf(runs, workload, name)))
     .filter(({ bars }) => bars.every(({ ratios }) => ratios.length > 0));
   await writeFile(new URL('benchmarks/ratios.svg', DOCS), chart(CHART_TITLE, rows));
-  await writeFile(new URL('benchmarks.md', DOCS), page(runs));
+  await writeFile(new URL('benchmarks.md', DOCS), page(runs, zones));
   process.stderr.write(`written: ${fileURLToPath(new URL('benchmarks.md', DOCS))}\n`);
 }
 
@@ -47,7 +54,7 @@ function rowOf(runs: readonly Run[], workload: Workload, name: FigureName): Row 
   };
 }
 
-function page(runs: readonly Run[]) {
+function page(runs: readonly Run[], zones: ZoneRun) {
   return `# Benchmarks
 
 This page compares the throughput, latency, resource usage and recovery times of Quorate and etcd on the same machine, once with a local disk and once
@@ -111,6 +118,18 @@ cover the 6 s after each procedure.
 These figures are from the last published runs, which may be older than this version of Quorate. They are medians, and ranges are shown as [min..max].
 
 ${comparison(runs)}
+
+## Between zones
+
+Here each of three zones has a node and a client. A proxy delays all links between zones, including those from a client to the other two nodes.
+The figures are median latencies **in round trips between zones**, so lower is better. They include the time spent waiting for the shared host's CPU and disk, which matters most at 20 ms.
+Clients take turns, and make each call ${zones.rounds} times, one at a time.
+
+The SDK knows all three nodes, and has been reading for a few seconds, so it has [chosen where to read](../operate/high-availability.md#reads-from-another-zone).
+etcd's client is measured with the node in its zone and with the leader, and the table shows the better result for each call. Its transaction is \`concurrency.NewSTM\`,
+and its lock is \`concurrency.Mutex\` with an existing session. In a clone, \`node scripts/bench/zones.ts\` repeats the measurement.
+
+${zoneReport(zones)}
 
 ## Raw results
 

@@ -62,12 +62,14 @@ export interface StartOptions {
   readonly canDelayFsync: boolean;
   readonly hasQuorateTimeouts: boolean;
   readonly isSecured: boolean;
+  /** Returns the address at which peers reach a server that listens on `listen`, such as that of a proxy. */
+  readonly routePeers?: ((listen: string) => Promise<string>) | undefined;
 }
 
 export interface Contender {
   readonly about: string;
   /** Starts a fresh instance on this machine, with durable settings. */
-  readonly start: (nodes: number, options?: StartOptions) => Promise<Instance>;
+  readonly start: (nodes: number, options?: Partial<StartOptions>) => Promise<Instance>;
   /** The checkout of Quorate whose SDK and command line are used. */
   readonly checkout?: string;
   /** Returns the command of the contender's own load generator, which replaces load.ts. */

@@ -31,10 +31,22 @@ export async function startEtcd(
   program: string,
   nodes: number,
   hosts: Hosts,
-  { canDelayFsync = false, hasQuorateTimeouts = false, isSecured = false }: Partial<StartOptions> = {},
+  {
+    canDelayFsync = false,
+    hasQuorateTimeouts = false,
+    isSecured = false,
+    routePeers,
+  }: Partial<StartOptions> = {},
 ): Promise<Instance> {
   const etcdctl = await newestEtcdctl().catch(() => 'etcdctl');
-  const layout = { servers: nodes, portsEach: isSecured ? 3 : 2, hosts, canDelayFsync, isSecured };
+  const layout = {
+    servers: nodes,
+    portsEach: isSecured ? 3 : 2,
+    hosts,
+    canDelayFsync,
+    isSecured,
+    routePeers,
+  };
   const cluster = await launchServers(layout, (place, all) => {
     const flags = {
       ...flagsOf(place, all, isSecured ? 'https' : 'http'),

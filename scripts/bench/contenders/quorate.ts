@@ -10,7 +10,7 @@ import { initWhile, readStatus } from '../../../test/support/harness/status.ts';
 import { waitFor } from '../../../test/support/harness/wait-for.ts';
 import { commandLineOf, sdkOf, THIS_CHECKOUT } from '../checkout.ts';
 import { httpsStatus, PERMITTED_PREFIX, readTlsFiles, USER } from './certificates.ts';
-import type { Backups, Instance, Place } from './contract.ts';
+import type { Backups, Instance, Place, StartOptions } from './contract.ts';
 import { type Hosts, ONE_HOST } from './hosts.ts';
 import { COMMAND_TIMEOUT_MS, launchServers, type Servers } from './servers.ts';
 
@@ -22,7 +22,7 @@ export interface QuorateInstance extends Instance {
   readonly warnings: () => readonly string[];
 }
 
-export interface Options {
+export interface Options extends Pick<StartOptions, 'routePeers'> {
   readonly nodes?: number;
   readonly hosts?: Hosts;
   /** A built checkout. The default is this tree. */
@@ -47,8 +47,9 @@ export async function startQuorate({
   env,
   isSecured = false,
   canDelayFsync = false,
+  routePeers,
 }: Options = {}): Promise<QuorateInstance> {
-  const layout = { servers: nodes, portsEach: 2, hosts, canDelayFsync, isSecured };
+  const layout = { servers: nodes, portsEach: 2, hosts, canDelayFsync, isSecured, routePeers };
   const cluster = await launchServers(layout, (place, all) => ({
     program: process.execPath,
     args: [main, 'start', ...flagsOf(place, all, isSecured)],

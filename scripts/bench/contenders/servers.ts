@@ -6,11 +6,11 @@ import { freePorts } from '../../../test/support/harness/free-ports.ts';
 import { ProcessGroup } from '../../../test/support/harness/process-group.ts';
 import { type Command, SupervisedProcess } from '../../../test/support/harness/supervised-process.ts';
 import { issueCertificates } from './certificates.ts';
-import type { Place } from './contract.ts';
+import type { Place, StartOptions } from './contract.ts';
 import { withFsyncDelay } from './delay-fsync.ts';
 import type { Hosts } from './hosts.ts';
 
-export interface Layout {
+export interface Layout extends Pick<StartOptions, 'routePeers'> {
   readonly servers: number;
   readonly portsEach: number;
   readonly hosts: Hosts;
@@ -36,22 +36,23 @@ export const COMMAND_TIMEOUT_MS = 180_000;
 
 /** Starts the processes without waiting until they are ready. */
 export async function launchServers(
-  { servers: count, portsEach, hosts, canDelayFsync = false, isSecured = false }: Layout,
+  { servers: count, portsEach, hosts, canDelayFsync = false, isSecured = false, routePeers }: Layout,
   commandOf: (place: Place, all: readonly Place[]) => Command | Promise<Command>,
 ): Promise<Servers> {
   const group = await ProcessGroup.create();
   const ports = await freePorts(count * portsEach);
   const certs = path.join(group.dir, 'certs');
   const dirs = await Promise.all(hosts.volumes.map((volume) => group.createDirectoryIn(volume)));
-  const places = Array.from({ length: count }, (_, index): Place => {
+  const places = await Array.fromAsync({ length: count }, async (_, index): Promise<Place> => {
     const id = `n${index + 1}`;
     const own = ports.slice(index * portsEach, (index + 1) * portsEach);
+    const listen = `${hosts.peerListen}:${own[1]}`;
     return {
       id,
       dataDir: path.join(dirs[index % dirs.length] ?? group.dir, id),
       tlsDir: path.join(certs, id),
       ports: own,
-      peer: { listen: `${hosts.peerListen}:${own[1]}`, advertised: `${hosts.peerHost}:${own[1]}` },
+      peer: { listen, advertised: (await routePeers?.(listen)) ?? `${hosts.peerHost}:${own[1]}` },
     };
   });
   if (isSecured) await issueCertificates(certs, places);

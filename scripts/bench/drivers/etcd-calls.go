@@ -1,5 +1,5 @@
-// The counterparts of the SDK's rows in calls.ts, on etcd's own client. For each order on standard input, it
-// prepares one call, times it, checks it, and prints its latency in milliseconds.
+// The counterparts of the SDK's rows in calls.ts and zones.ts, on etcd's own client. For each order on standard
+// input, it prepares one call, times it, checks it, and prints its latency in milliseconds.
 package main
 
 import (
@@ -70,6 +70,10 @@ func attempt(o order, session, otherSession *concurrency.Session) (latency time.
 	case "get":
 		put()
 		timed(func() { expectValue(client.Get(ctx, o.Key)) })
+	case "secondGet":
+		put()
+		expectValue(client.Get(ctx, o.Key))
+		timed(func() { expectValue(client.Get(ctx, o.Key)) })
 	case "localGet":
 		put()
 		timed(func() { expectValue(client.Get(ctx, o.Key, clientv3.WithSerializable())) })
@@ -91,6 +95,23 @@ func attempt(o order, session, otherSession *concurrency.Session) (latency time.
 			}))
 		})
 		o.Value += "!"
+		expectValue(client.Get(ctx, o.Key))
+	case "transactItems":
+		putItems()
+		timed(func() {
+			must(concurrency.NewSTM(client, func(tx concurrency.STM) error {
+				joined := ""
+				for _, item := range o.Items {
+					joined += tx.Get(item.Key)
+				}
+				tx.Put(o.Key, joined)
+				return nil
+			}))
+		})
+		o.Value = ""
+		for _, item := range o.Items {
+			o.Value += item.Value
+		}
 		expectValue(client.Get(ctx, o.Key))
 	case "connectPutClose":
 		timed(func() {
