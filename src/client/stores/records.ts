@@ -12,7 +12,7 @@ import { errorCodeOf } from '../../base/thrown.ts';
 import type { Entry } from '../arguments/entry.ts';
 import { concatBytes } from '../arguments/keys.ts';
 import { valueBytes } from '../arguments/values.ts';
-import type { TxnCompare, TxnStep } from '../keyspace/txn-types.ts';
+import type { DeleteStep, PutStep, TxnCompare } from '../keyspace/txn-types.ts';
 import { clampTtl, storeKey, toWellFormed } from './store-keys.ts';
 import type { StoreKeyspace } from './store-keyspace.ts';
 
@@ -111,10 +111,15 @@ export async function writeRecord(
   record: NewRecord,
   when: TxnCompare[] = [],
 ): Promise<number | undefined> {
-  const { succeeded, revision } = await keys.write(storeKey(record.name), (db) =>
-    db.txn({ when, do: [toStep(record)] }),
-  );
-  return succeeded ? revision : undefined;
+  return await keys.write(storeKey(record.name), async (db) => {
+    const step = toStep(record);
+    // A put costs the nodes a third as much as a transaction with that put.
+    if (when.length === 0 && 'put' in step) {
+      return (await db.put(step.put, step.value, { ttlMs: step.ttlMs })).revision;
+    }
+    const { succeeded, revision } = await db.txn({ when, do: [step] });
+    return succeeded ? revision : undefined;
+  });
 }
 
 /** Gives an existing record a new expiry time. An expired record needs `revives`. */
@@ -167,7 +172,7 @@ function isPast(expiresAt: number): boolean {
   return !(expiresAt > Date.now());
 }
 
-function toStep({ name, value, generation = '', expiresAt, graceMs = 0 }: NewRecord): TxnStep {
+function toStep({ name, value, generation = '', expiresAt, graceMs = 0 }: NewRecord): PutStep | DeleteStep {
   const key = storeKey(name);
   const now = Date.now();
   if (expiresAt !== null && isPast(expiresAt)) return { delete: key };

@@ -82,3 +82,16 @@ test('a KeyvStore rejects a value that it could not return', async () => {
   const bytes = Object(Uint8Array.of(255));
   await expect(store.set('a', bytes)).rejects.toEqual(invalid('stores text'));
 });
+
+test('a store writes a record without conditions as a put, not as a transaction', async () => {
+  await using store = await StoreNode.start();
+  await using db = await connect(store.node.url);
+  const types: string[] = [];
+  store.beforeWrite = ({ type }) => void types.push(type);
+  await new KeyvStore(db).setMany([
+    { key: 'a', value: '1' },
+    { key: 'b', value: '2', ttl: 60_000 },
+  ]);
+  await new SessionStore(db).set('c', { cookie: { originalMaxAge: null } });
+  expect(types).toEqual(['put', 'put', 'put']);
+});
