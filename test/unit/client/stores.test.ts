@@ -92,6 +92,6 @@ test('a store writes a record without conditions as a put, not as a transaction'
     { key: 'a', value: '1' },
     { key: 'b', value: '2', ttl: 60_000 },
   ]);
-  await new SessionStore(db).set('c', { cookie: { originalMaxAge: null } });
+  await new SessionStore(db).set('c', { cookie: new Cookie() });
   expect(types).toEqual(['put', 'put', 'put']);
 });
