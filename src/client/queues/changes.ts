@@ -1,7 +1,8 @@
 /** Retries and deletes the jobs of a queue, one at a time or in batches. */
+
 import { encoder } from '../../wire/bytes/text-coders.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { type JobStatus, STATE_DIRECTORIES } from '../../wire/keys/queue-keys.ts';
+import { type JobStatus, type QueueDirectory, STATE_DIRECTORIES } from '../../wire/keys/queue-keys.ts';
 import { checkFunction } from '../arguments/checked-options.ts';
 import { keyText } from '../arguments/keys.ts';
 import type { CallOptions } from '../arguments/options.ts';
@@ -16,17 +17,22 @@ export interface JobBatchOptions extends CallOptions {
   readonly onProgress?: ((count: number) => void) | undefined;
 }
 
+/** When the deletion of a job releases its `dedupId` before `dedupMs` has passed. */
+type DedupRelease = 'always' | 'unlessDead';
+
 /** A change of all jobs with some statuses. */
 export interface BatchChange {
   /** Names the change in an error message. */
   readonly title: string;
   readonly statuses: readonly JobStatus[];
-  /** Changes one job, and returns whether it still had one of the statuses. */
-  readonly apply: (id: string, call: Call) => Promise<boolean>;
+  /** Deletes the jobs by this rule. Without it, they are retried. */
+  readonly release?: DedupRelease;
 }
 
-/** The number of jobs that are changed concurrently, so that they share log entries. */
+/** The most jobs that are changed concurrently, so that they share log entries. */
 const BATCH_JOBS = 256;
+/** A batch that one transaction cannot delete is split into parts of this many jobs, and those into single jobs. */
+const PART_JOBS = 16;
 
 /** Requeues the job if it is dead, and returns whether it was. */
 export async function retryJob(queue: QueueStore<unknown>, id: string, call: Call): Promise<boolean> {
@@ -35,45 +41,65 @@ export async function retryJob(queue: QueueStore<unknown>, id: string, call: Cal
 }
 
 /**
- * Deletes the job if it has one of these statuses, and returns whether it had. `release` says when its
- * `dedupId` is released before `dedupMs` has passed.
+ * Deletes the jobs from ID `first` to ID `last`, and returns their number. Deletes nothing if one of them has
+ * another status, or if more than `PART_JOBS` have a `dedupId`.
  */
-export async function deleteJob(
+export async function deleteJobs(
   queue: QueueStore<unknown>,
-  id: string,
   statuses: readonly JobStatus[],
-  release: 'always' | 'unlessDead',
+  release: DedupRelease,
   call: Call,
-): Promise<boolean> {
+  first: string,
+  last = first,
+): Promise<number> {
+  const rangeIn = (dir: QueueDirectory) => ({
+    start: queue.key(dir, first),
+    end: queue.key(dir, `${last}~`),
+  });
+  // The leader lets few transactions with ranges run concurrently, so a single job is named by its keys.
+  const isEmpty = (dir: QueueDirectory) => ({
+    ...(first === last ? { key: queue.key(dir, first) } : rangeIn(dir)),
+    version: 0,
+  });
+  const deleteIn = (dir: QueueDirectory) => ({
+    delete: first === last ? queue.key(dir, first) : rangeIn(dir),
+  });
   const dirs = directoriesOf(statuses);
-  const link = queue.key('dedupId', id);
-  const others = STATE_DIRECTORIES.filter((dir) => !dirs.includes(dir));
-  const when = others.map((dir) => ({ key: queue.key(dir, id), version: 0 }));
-  const steps = ['item' as const, ...dirs].map((dir) => ({ delete: queue.key(dir, id) }));
+  const when = STATE_DIRECTORIES.filter((dir) => !dirs.includes(dir)).map(isEmpty);
+  const steps = [deleteIn('item'), ...dirs.map(deleteIn)] as const;
   const store = queue.context.store(call);
-  const withoutDedupId = [...when, { key: link, version: 0 }];
-  const first = await store.txn({ when: withoutDedupId, do: steps, otherwise: [{ get: link }] });
-  if (first.succeeded) return first.results.some(({ deleted }) => deleted > 0);
-  const [dedupId] = first.results;
-  if (dedupId === undefined) return false;
-  const key = queue.key('dedup', keyText(dedupId.value));
-  const releaseIfNewerThan = (modRevision: number): readonly TxnStep[] => {
-    const isReleasable = [
-      { key, value: id },
-      { key, operator: '>', modRevision },
-    ] as const;
-    return [{ txn: { when: isReleasable, do: [{ delete: key }] } }];
-  };
-  // The job can change its status between the two requests, so the transaction itself selects the rule.
-  const releasing = {
-    when: release === 'always' ? [] : [{ key: queue.key('dead', id), version: 0 }],
-    do: releaseIfNewerThan(0),
-    // The cluster rewrites the key when `dedupMs` has passed. Until then, it has the revision of the push.
-    otherwise: releaseIfNewerThan(dedupId.modRevision),
-  };
-  const all = [...steps, { delete: link }, { txn: releasing }];
-  const withDedupId = [...when, { key: link, version: dedupId.version }];
-  return (await store.txn({ when: withDedupId, do: all })).succeeded;
+  const plain = await store.txn({
+    when: [...when, isEmpty('dedupId')],
+    do: steps,
+    otherwise: [{ scan: rangeIn('dedupId'), limit: PART_JOBS }],
+  });
+  if (plain.succeeded) return plain.results[0].deleted;
+  const [{ entries, more }] = plain.results;
+  if (more || entries.length === 0) return 0;
+  const releases = entries.map(({ key: link, value, modRevision }): TxnStep => {
+    const id = link.slice(-first.length);
+    const key = queue.key('dedup', keyText(value));
+    const deletion = [{ delete: key }];
+    // The job can change its status between the two requests, so the transaction itself selects the rule.
+    const unlessDead = {
+      when: [{ key: queue.key('dead', id), version: 0 }],
+      do: deletion,
+      // The cluster rewrites the key when `dedupMs` has passed. Until then, it has the revision of the push.
+      otherwise: [{ txn: { when: [{ key, operator: '>', modRevision }], do: deletion } }],
+    } as const;
+    // A job that has completed meanwhile has no link, and its ID stays reserved.
+    return {
+      txn: {
+        when: [
+          { key: link, modRevision },
+          { key, value: id },
+        ],
+        do: release === 'always' ? deletion : [{ txn: unlessDead }],
+      },
+    };
+  });
+  const all = [...steps, deleteIn('dedupId'), ...releases] as const;
+  return (await store.txn({ when, do: all })).results[0]?.deleted ?? 0;
 }
 
 /**
@@ -82,7 +108,7 @@ export async function deleteJob(
  */
 export async function changeJobs(
   queue: QueueStore<unknown>,
-  { title, statuses, apply }: BatchChange,
+  { title, statuses, release }: BatchChange,
   { onProgress = () => {} }: JobBatchOptions,
   call: Call,
 ): Promise<number> {
@@ -94,14 +120,23 @@ export async function changeJobs(
   // Unlike its state, the payload of a job cannot move between two scans.
   const dirs = statuses.length > 1 ? ['item' as const] : directoriesOf(statuses);
   let count = 0;
+  /** Changes the jobs in one request if possible, and otherwise in concurrent parts. */
+  const change = async (jobs: readonly { readonly id: string }[]): Promise<void> => {
+    const [first, second] = jobs;
+    if (first === undefined) return;
+    const changed = release
+      ? await deleteJobs(queue, statuses, release, call, first.id, jobs.at(-1)?.id)
+      : Number(!second && (await retryJob(queue, first.id, call)));
+    count += changed;
+    if (changed || !second) return;
+    const size = jobs.length > PART_JOBS ? PART_JOBS : 1;
+    const parts = jobs.flatMap((_, at) => (at % size === 0 ? change(jobs.slice(at, at + size)) : []));
+    await Promise.allSettled(parts);
+    await Promise.all(parts);
+  };
   try {
     for await (const page of queue.pages(dirs, range, call)) {
-      const changes = page.map(async ({ id }) => {
-        if (await apply(id, call)) count += 1;
-      });
-      await Promise.allSettled(changes);
-      onProgress(count);
-      await Promise.all(changes);
+      await change(page).finally(() => onProgress(count));
     }
   } catch (cause) {
     if (count === 0 || !QuorateError.is(cause)) throw cause;

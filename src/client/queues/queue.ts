@@ -32,7 +32,7 @@ import { alreadyAbortedError } from '../engine/state/request-errors.ts';
 import type { Call } from '../requests/call.ts';
 import { type PushResult, toPushResult, unwrapWriteResponse } from '../requests/responses.ts';
 import { waitAtMost } from '../requests/waits.ts';
-import { type BatchChange, changeJobs, deleteJob, type JobBatchOptions, retryJob } from './changes.ts';
+import { type BatchChange, changeJobs, deleteJobs, type JobBatchOptions, retryJob } from './changes.ts';
 import type { JobClaim } from './claim.ts';
 import type { Job, JobInfo } from './job.ts';
 import { checkScheduleName, type ScheduleInfo, type ScheduleOptions } from './schedule.ts';
@@ -382,7 +382,6 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
     return await this.#changeJobs('retryDeadLetters', options, {
       title: 'the retry',
       statuses: ['dead'],
-      apply: (id, call) => retryJob(this.#store, id, call),
     });
   }
 
@@ -396,9 +395,10 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    * @returns `false` if the job is running or does not exist; `get` tells which.
    */
   async remove(id: string, options: CallOptions = {}): Promise<boolean> {
-    return await this.#named('remove', options, (call) =>
-      deleteJob(this.#store, toStoredJobId(id), REMOVABLE_STATUSES, 'unlessDead', call),
+    const deleted = this.#named('remove', options, (call) =>
+      deleteJobs(this.#store, REMOVABLE_STATUSES, 'unlessDead', call, toStoredJobId(id)),
     );
+    return (await deleted) > 0;
   }
 
   /**
@@ -412,7 +412,7 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
     return await this.#changeJobs('removeDeadLetters', options, {
       title: 'the removal',
       statuses: ['dead'],
-      apply: (id, call) => deleteJob(this.#store, id, ['dead'], 'unlessDead', call),
+      release: 'unlessDead',
     });
   }
 
@@ -433,7 +433,7 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
     return await this.#changeJobs('purge', options, {
       title: 'the purge',
       statuses,
-      apply: (id, call) => deleteJob(this.#store, id, statuses, 'always', call),
+      release: 'always',
     });
   }
 

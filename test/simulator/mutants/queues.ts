@@ -59,8 +59,8 @@ export const QUEUES: readonly Mutant[] = [
     name: 'queue-remove-keeps-dedup-id',
     effect: 'A push after a removal adds no job.',
     file: 'src/client/queues/changes.ts',
-    find: 'do: releaseIfNewerThan(0),',
-    replace: 'do: releaseIfNewerThan(dedupId.modRevision),',
+    find: "when: [{ key: queue.key('dead', id), version: 0 }],",
+    replace: "when: [{ key: queue.key('dead', id), version: 1 }],",
     detector: violates('remove and purge release a dedupId'),
   },
   {

@@ -1,7 +1,8 @@
 /** The calls with which an operator inspects and steers a queue. */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 
-import { connect, type Db, type Queue } from '../../../../src/client/index.ts';
+import { toStoredJobId } from '../../../../src/client/arguments/job-ids.ts';
+import { connect, type Db, type PurgeOptions, type Queue } from '../../../../src/client/index.ts';
 import { StoreNode } from '../store-node.ts';
 
 const LONG_TTL = { ttlMs: 3_600_000 };
@@ -109,4 +110,50 @@ test('removeDeadLetters leaves the other jobs, and keeps the dedupId reserved', 
   expect(await queue.removeDeadLetters()).toBe(1);
   expect(await queue.counts()).toEqual({ waiting: 1, delayed: 0, running: 0, dead: 0 });
   expect(await queue.push('again', { dedupId: 'once' })).toMatchObject({ isDuplicate: true });
+});
+
+/** Purges the queue, and returns the number of deleted jobs and of transactions. */
+async function countedPurge(options: PurgeOptions = {}): Promise<readonly number[]> {
+  let transactions = 0;
+  store.beforeWrite = ({ type }) => {
+    if (type === 'txn') transactions += 1;
+  };
+  return [await queue.purge(options), transactions];
+}
+
+test('purge deletes a batch of jobs in one transaction', async () => {
+  await Promise.all(Array.from({ length: 600 }, (_, at) => queue.push('a', { delayMs: at % 2 })));
+  expect(await countedPurge()).toEqual([600, 3]);
+  expect(await db.count({ prefix: '~queue/q#' })).toBe(0);
+});
+
+test('purge releases the dedupIds of 16 jobs in one transaction', async () => {
+  await Promise.all(Array.from({ length: 256 }, (_, at) => queue.push('a', { dedupId: `id ${at}` })));
+  expect(await countedPurge()).toEqual([256, 1 + 16 * 2]);
+  expect(await db.count({ prefix: '~queue/q#' })).toBe(0);
+});
+
+test('a job with another status splits only its own part of a batch, and is not purged', async () => {
+  await Promise.all(Array.from({ length: 257 }, (_, at) => queue.push('a', { delayMs: Number(at === 20) })));
+  expect(await countedPurge({ status: 'waiting' })).toEqual([256, 1 + 16 + 16]);
+  expect(await queue.counts()).toEqual({ waiting: 0, delayed: 1, running: 0, dead: 0 });
+  expect(await db.count({ prefix: '~queue/q#item/' })).toBe(1);
+});
+
+test('a job that completes between the two requests of a purge keeps its dedupId reserved', async () => {
+  const { id } = await queue.push('done', { dedupId: 'done' });
+  await queue.push('purged', { dedupId: 'purged' });
+  let transactions = 0;
+  store.beforeWrite = ({ type }) => {
+    if (type === 'txn') transactions += 1;
+    if (transactions !== 2) return;
+    // The end of a job deletes these keys.
+    for (const dir of ['item', 'waiting', 'dedupId']) {
+      const target = { start: Buffer.from(`~queue/q#${dir}/${toStoredJobId(id)}`), end: null };
+      store.apply({ type: 'delete', target, conditions: [], returnPrevious: false });
+    }
+  };
+  expect(await queue.purge()).toBe(1);
+  expect(await queue.push('again', { dedupId: 'done' })).toEqual({ id, isDuplicate: true });
+  expect(await queue.push('again', { dedupId: 'purged' })).toMatchObject({ isDuplicate: false });
 });
