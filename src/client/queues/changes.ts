@@ -1,5 +1,4 @@
 /** Retries and deletes the jobs of a queue, one at a time or in batches. */
-
 import { encoder } from '../../wire/bytes/text-coders.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { type JobStatus, type QueueDirectory, STATE_DIRECTORIES } from '../../wire/keys/queue-keys.ts';
