@@ -22,7 +22,6 @@ export type {
   Pushable,
   PushOptions,
   RetryOptions,
-  Schedulable,
   ScheduledJobOptions,
 } from './arguments/job-options.ts';
 export type { Key } from './arguments/keys.ts';
@@ -68,6 +67,7 @@ export type { WatchStatus } from './engine/watch-tracker.ts';
 export type { HistoryOptions, KeyHistory, KeyVersion } from './keyspace/history.ts';
 export type { Keyspace } from './keyspace/keyspace.ts';
 export type { RevertOptions, RevertResult } from './keyspace/revert.ts';
+export type { Schedulable } from './keyspace/schedule-changes.ts';
 export type { Transaction, TransactResult } from './keyspace/transact.ts';
 export type {
   CountStep,

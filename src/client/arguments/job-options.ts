@@ -1,12 +1,9 @@
-/** The options of jobs, and what a transaction needs to push, schedule or complete one. */
-
+/** The options of jobs, and what a transaction needs to push or complete one. */
 import { encoder } from '../../wire/bytes/text-coders.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
 import { type JobOccurrence, MAX_DELAY_MS, MAX_TEXT_LENGTHS } from '../../wire/keys/queue-keys.ts';
-import type { Fence, Operation, TxnOperation } from '../../wire/messages/client-protocol.ts';
-import type { Call } from '../requests/call.ts';
+import type { Fence, Operation } from '../../wire/messages/client-protocol.ts';
 import { checkInteger, describeValue } from './checked-options.ts';
-import type { CronSpec } from './cron.ts';
 import { toFenceField } from './fence.ts';
 import { keyBytes } from './keys.ts';
 import type { KeyspaceView } from './keyspace-view.ts';
@@ -106,33 +103,6 @@ export interface Pushable<In> {
 /** The options that apply to each job of a schedule. */
 export interface ScheduledJobOptions extends RetryOptions, Pick<JobOptions, 'type'> {}
 
-/** The change of a schedule, whose arguments have been checked. */
-export interface ScheduleChange {
-  /** The key prefix of the queue, and the name of the schedule. */
-  readonly queue: string;
-  readonly name: string;
-  /** Whether it may push a job. */
-  readonly pushes: boolean;
-  /** Reads the schedule, and returns the writes that change it, with the comparisons that they depend on. */
-  readonly prepare: (call: Call) => Promise<TxnOperation>;
-}
-
-/** What a transaction needs to change the schedules of a queue. */
-export interface ScheduleTarget<In> {
-  readonly view: KeyspaceView<In, unknown>;
-  upsert(name: string, spec: CronSpec, value: In, options: ScheduledJobOptions): ScheduleChange;
-  remove(name: string): ScheduleChange;
-}
-
-/** Not a symbol, for the same reason as `VIEW_PROPERTY`. */
-export const SCHEDULE_TARGET = '~scheduleTarget';
-
-/** A queue returned by `db.queue`, as the argument of `tx.schedule` and `tx.unschedule`. */
-export interface Schedulable<In> {
-  /** @internal */
-  readonly [SCHEDULE_TARGET]: ScheduleTarget<In>;
-}
-
 /** What a transaction needs to complete a job. */
 export interface CompletionTarget {
   /** Any view of the client that holds the job. */
@@ -168,16 +138,6 @@ export function pushTargetOf<In>(queue: Pushable<In>, view: KeyspaceView<never, 
   const target = queue?.[PUSH_TARGET];
   if (view.hasSameClient(target?.view)) return target;
   throw invalidArgumentError('push requires a queue from the same client, such as db.queue("mails")');
-}
-
-/** Throws unless `queue` is a queue of the client that `view` belongs to. */
-export function scheduleTargetOf<In>(
-  queue: Schedulable<In>,
-  view: KeyspaceView<never, unknown>,
-): ScheduleTarget<In> {
-  const target = queue?.[SCHEDULE_TARGET];
-  if (view.hasSameClient(target?.view)) return target;
-  throw invalidArgumentError('a schedule requires a queue from the same client, such as db.queue("mails")');
 }
 
 /** Throws unless `job` is held by the client that `view` belongs to. */

@@ -1,9 +1,48 @@
 /** The changes of schedules in one run of a `transact` function. */
 import { invalidArgumentError } from '../../wire/errors.ts';
-import type { Compare } from '../../wire/messages/client-protocol.ts';
-import type { ScheduleChange } from '../arguments/job-options.ts';
+import type { Compare, TxnOperation } from '../../wire/messages/client-protocol.ts';
+import type { CronSpec } from '../arguments/cron.ts';
+import type { ScheduledJobOptions } from '../arguments/job-options.ts';
+import type { KeyspaceView } from '../arguments/keyspace-view.ts';
 import type { Call } from '../requests/call.ts';
 import { type CommitStep, isCommitWrite } from './write-buffer.ts';
+
+/** The change of a schedule, whose arguments have been checked. */
+export interface ScheduleChange {
+  /** The key prefix of the queue, and the name of the schedule. */
+  readonly queue: string;
+  readonly name: string;
+  /** Whether it may push a job. */
+  readonly pushes: boolean;
+  /** Reads the schedule, and returns the writes that change it, with the comparisons that they depend on. */
+  readonly prepare: (call: Call) => Promise<TxnOperation>;
+}
+
+/** What a transaction needs to change the schedules of a queue. */
+export interface ScheduleTarget<In> {
+  readonly view: KeyspaceView<In, unknown>;
+  upsert(name: string, spec: CronSpec, value: In, options: ScheduledJobOptions): ScheduleChange;
+  remove(name: string): ScheduleChange;
+}
+
+/** Not a symbol, for the same reason as `VIEW_PROPERTY`. */
+export const SCHEDULE_TARGET = '~scheduleTarget';
+
+/** A queue returned by `db.queue`, as the argument of `tx.schedule` and `tx.unschedule`. */
+export interface Schedulable<In> {
+  /** @internal */
+  readonly [SCHEDULE_TARGET]: ScheduleTarget<In>;
+}
+
+/** Throws unless `queue` is a queue of the client that `view` belongs to. */
+export function scheduleTargetOf<In>(
+  queue: Schedulable<In>,
+  view: KeyspaceView<never, unknown>,
+): ScheduleTarget<In> {
+  const target = queue?.[SCHEDULE_TARGET];
+  if (view.hasSameClient(target?.view)) return target;
+  throw invalidArgumentError('a schedule requires a queue from the same client, such as db.queue("mails")');
+}
 
 export interface PreparedChanges {
   readonly when: readonly Compare[];

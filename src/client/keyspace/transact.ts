@@ -33,9 +33,7 @@ import {
   type Pushable,
   type PushOperation,
   pushTargetOf,
-  type Schedulable,
   type ScheduledJobOptions,
-  scheduleTargetOf,
   toPush,
 } from '../arguments/job-options.ts';
 import type { Key } from '../arguments/keys.ts';
@@ -49,7 +47,12 @@ import type { Call } from '../requests/call.ts';
 import type { RecordPage } from '../requests/read-queries-and-pages.ts';
 import { pause } from '../requests/waits.ts';
 import { RangeReads } from './range-reads.ts';
-import { type PreparedChanges, ScheduleChanges } from './schedule-changes.ts';
+import {
+  type PreparedChanges,
+  type Schedulable,
+  ScheduleChanges,
+  scheduleTargetOf,
+} from './schedule-changes.ts';
 import type { ReadWriteSet, TransactionTurn } from './transaction-turns.ts';
 import { type BufferedWrite, type CommitStep, WriteBuffer } from './write-buffer.ts';
 

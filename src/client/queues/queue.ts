@@ -17,8 +17,6 @@ import {
   type PushOptions,
   type PushTarget,
   type RetryOptions,
-  SCHEDULE_TARGET,
-  type ScheduleTarget,
   toPush,
 } from '../arguments/job-options.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
@@ -29,6 +27,7 @@ import type { CoordinationContext, LockOptions } from '../coordination/lock-hand
 import { addErrorContext, namedCall } from '../coordination/named-errors.ts';
 import { startWait } from '../coordination/waiter.ts';
 import { alreadyAbortedError } from '../engine/state/request-errors.ts';
+import { SCHEDULE_TARGET, type ScheduleTarget } from '../keyspace/schedule-changes.ts';
 import type { Call } from '../requests/call.ts';
 import { type PushResult, toPushResult, unwrapWriteResponse } from '../requests/responses.ts';
 import { waitAtMost } from '../requests/waits.ts';
