@@ -23,13 +23,13 @@ export async function connectWithPlatform(
   const { timeoutMs, signal, lazy, tls, accessToken, login, ...engine } = checkConnectOptions(
     options,
     credentialsFromUrl(checkUrl(url)),
-    allowsDiscovery(url),
   );
   const seeds = new Set(parseEndpoints(stripUrlCredentials(url)).map(formatEndpoint));
   // Use TLS whenever a certificate or an access token is given, so that a token is never sent in plain text.
   const isSafe = hasTlsScheme(url) || tls !== null || accessToken !== null;
   const credentials = { tls: tls ?? (isSafe ? {} : null), token: accessToken ?? login };
-  const driver = new EngineDriver(platform, { ...engine, seeds: [...seeds] }, credentials);
+  const discover = engine.discover && allowsDiscovery(url);
+  const driver = new EngineDriver(platform, { ...engine, discover, seeds: [...seeds] }, credentials);
   if (!lazy) await awaitFirstHandshake(driver, timeoutMs, signal);
   return createDb(driver, timeoutMs, platform.label());
 }

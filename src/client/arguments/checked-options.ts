@@ -197,11 +197,7 @@ export interface CheckedConnectOptions {
 }
 
 /** `urlLogin` is the `NAME` or `NAME:PASSWORD` of the URL. */
-export function checkConnectOptions(
-  options: ConnectOptions,
-  urlLogin?: string,
-  urlAllowsDiscovery = true,
-): CheckedConnectOptions {
+export function checkConnectOptions(options: ConnectOptions, urlLogin?: string): CheckedConnectOptions {
   checkOptionNames(CONNECT_OPTIONS, options);
   const clientName = options.clientName ?? CLIENT_NAME;
   if (typeof clientName !== 'string' || clientName.length > MAX_NAME_LENGTH) {
@@ -219,7 +215,7 @@ export function checkConnectOptions(
     accessToken: checkAccessToken(options.accessToken),
     login: checkLogin(withUrlLogin(options, urlLogin)),
     lazy: checkBoolean('lazy', options.lazy, false),
-    discover: checkBoolean('discover', options.discover, urlAllowsDiscovery),
+    discover: checkBoolean('discover', options.discover, true),
     retry: checkBoolean('retry', options.retry, true),
     sessions: checkBoolean('sessions', options.sessions, true),
     clusterId,

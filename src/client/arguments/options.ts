@@ -404,7 +404,7 @@ export interface ConnectOptions {
    * If true, the client also connects to cluster members that are not in the URL, so that it can send
    * requests directly to the leader. If false, the client uses only the nodes in the URL.
    *
-   * @defaultValue `true`, unless the URL ends with `?discover=false`
+   * @defaultValue `true`. A URL that ends with `?discover=false` overrides this option.
    */
   readonly discover?: boolean | undefined;
 

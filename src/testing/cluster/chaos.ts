@@ -62,7 +62,8 @@ export class Chaos {
         `unknown option "${unknown}" for chaos; allowed: ${OPTION_NAMES.join(', ')}`,
       );
     }
-    const { seed = randomInt(SEED_COUNT), faults, maxFaultMs = DEFAULT_MAX_FAULT_MS }: ChaosOptions = options;
+    const { seed: givenSeed, faults, maxFaultMs = DEFAULT_MAX_FAULT_MS }: ChaosOptions = options;
+    const seed = givenSeed === undefined ? randomInt(SEED_COUNT) : givenSeed;
     if (!Number.isInteger(seed) || seed < 0 || seed >= SEED_COUNT) {
       throw invalidArgumentError(`seed is ${inspect(seed)}; allowed: an integer from 0 to ${SEED_COUNT - 1}`);
     }
@@ -72,6 +73,8 @@ export class Chaos {
       nodes: (random) => nodeFaults(this.#cluster, random).filter(isWanted),
       links: (random) => linkFaults(this.#openLinks(), random).filter(isWanted),
     });
+    // A workload that hangs ends in the timeout of its test, whose error has no seed.
+    if (givenSeed === undefined) process.stderr.write(`chaos runs with seed ${seed}\n`);
     return { seed, rounds };
   }
 
@@ -104,8 +107,13 @@ export class Chaos {
       workload().finally(() => finished.abort()),
     ]);
     const failure = outcomes.find((outcome) => outcome.status === 'rejected');
-    if (failure === undefined) return { seed, timeline };
-    throw chaosError(failure.reason, { seed, timeline });
+    if (failure !== undefined) throw chaosError(failure.reason, { seed, timeline });
+    // The last call is always `heal`.
+    if (timeline.length > 1) return { seed, timeline };
+    throw invalidArgumentError(
+      'the workload of chaos finished before the first fault',
+      'repeat its work for at least several seconds',
+    );
   }
 
   async #injectUntil(

@@ -82,17 +82,16 @@ export class Cluster<M extends Member> {
       if (!this.#links.has(link)) throw new QuorateError('CLOSED', 'the link is closed');
       call();
     };
-    const fault = (call: () => void) => this.#clusterMethod(() => this.#inTurn(() => withOpenLink(call)));
     const close = async (): Promise<void> => {
       if (this.#links.delete(link)) await link.close();
     };
     const testLink: TestLink = {
       url: `quorate://${link.addresses.join(',')}${NO_DISCOVERY}`,
       addresses: link.addresses,
-      cut: fault(() => link.cut()),
+      cut: this.method(() => withOpenLink(() => link.cut())),
       delay: this.method((ms) => withOpenLink(() => link.delay(checkDuration('the delay', ms)))),
-      dropResponses: fault(() => link.dropResponses()),
-      heal: fault(() => link.heal()),
+      dropResponses: this.method(() => withOpenLink(() => link.dropResponses())),
+      heal: this.#clusterMethod(() => this.#inTurn(() => withOpenLink(() => link.heal()))),
       close: this.#clusterMethod(close),
       [Symbol.asyncDispose]: close,
     };

@@ -156,7 +156,8 @@ export interface TestCluster extends AsyncDisposable {
    * @throws
    * - If `workload` throws or the cluster fails: an `Error` whose message has the seed and the latest faults.
    *   Its `cause` is the original error, and it has the fields of {@link ChaosReport}.
-   * - `INVALID_ARGUMENT` if this cluster cannot inject one of the `faults`, or if another call is running.
+   * - `INVALID_ARGUMENT` if this cluster cannot inject one of the `faults`, if another call is running, or
+   *   if `workload` finishes before the first fault.
    */
   chaos(options: ChaosOptions, workload: () => unknown): Promise<ChaosReport>;
   /** Runs `workload` with the default options. */
@@ -204,8 +205,8 @@ export interface TestLink extends AsyncDisposable {
    */
   delay(ms: number): Promise<void>;
   /**
-   * Lets requests arrive, but drops the responses, so the outcome of a write is unknown. A new connection cannot
-   * finish its handshake.
+   * Lets requests arrive, but drops the responses, so the outcome of a write is unknown. A client cannot finish
+   * a handshake or open its session, so let it write once before this call.
    */
   dropResponses(): Promise<void>;
   /** Ends the faults of this link, and closes the connections that have lost bytes. */

@@ -24,7 +24,7 @@ export function hasTlsScheme(url: string): boolean {
 export const NO_DISCOVERY = '?discover=false';
 
 export function allowsDiscovery(url: string): boolean {
-  return !url.endsWith(NO_DISCOVERY);
+  return !url.trimEnd().endsWith(NO_DISCOVERY);
 }
 
 /**
@@ -60,7 +60,7 @@ const WITH_PATH = /^([^/]+)((?:\/[\w.~%:+-]+)*)\/?$/u;
  */
 export function parseEndpoints(url: string): readonly Endpoint[] {
   const scheme = [SCHEME, SECURE_SCHEME].find((each) => url.startsWith(each));
-  const list = url.slice(scheme?.length, allowsDiscovery(url) ? undefined : -NO_DISCOVERY.length);
+  const list = url.trimEnd().slice(scheme?.length, allowsDiscovery(url) ? undefined : -NO_DISCOVERY.length);
   const [other] = /^[a-z]+:\/\//u.exec(list) ?? [];
   if (other !== undefined) {
     throw invalidArgumentError(`unsupported URL scheme ${other}; use ${SCHEME}, or ${SECURE_SCHEME} for TLS`);

@@ -20,7 +20,7 @@ test('a link delays and cuts under fake timers, and its client knows no other ad
   onTestFinished(() => void vi.useRealTimers());
   await using cluster = await startTestCluster({ nodes: 1 });
   const link = await cluster.link();
-  await using db = await connect(link.url, PATIENT);
+  await using db = await connect(`${link.url}\n`, { ...PATIENT, discover: true });
   await link.delay(5);
   await db.put('a', '1');
   await link.cut();
@@ -114,6 +114,7 @@ test('advanceTime counts exactly once under load, through failovers and beyond o
 test('if the workload throws, chaos heals, and its error has the seed, the timeline and the cause', async () => {
   await using cluster = await startTestCluster({ nodes: 1 });
   const cause = new Error('the balance is wrong');
+  using printed = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
   const error = await cluster
     .chaos({ faults: ['kill'], maxFaultMs: HOUR_MS }, async () => {
       await expect(cluster.chaos(() => {})).rejects.toThrow('already running');
@@ -125,6 +126,7 @@ test('if the workload throws, chaos heals, and its error has the seed, the timel
     /^chaos with seed \d+ failed: the balance is wrong\n +\d+ ms {2}kill\('n1'\)\n +\d+ ms {2}heal\(\)$/u,
   );
   expect(error.message).toContain(`seed ${error.seed} `);
+  expect(printed).toHaveBeenCalledWith(`chaos runs with seed ${error.seed}\n`);
   expect(error.cause).toBe(cause);
   expect(cluster.nodes).toMatchObject([{ isRunning: true }]);
 });
@@ -162,7 +164,7 @@ test('chaos goes on when the workload closes a link, and stops when the cluster 
   });
 });
 
-test('invalid durations and options of chaos are rejected before anything runs', async () => {
+test('invalid durations and options, and a workload that meets no fault, are rejected', async () => {
   await using cluster = await startTestCluster({ nodes: 1 });
   const workload = vi.fn<() => void>();
   const chaos = (...args: unknown[]) => invoke(cluster, 'chaos', ...args);
@@ -180,7 +182,8 @@ test('invalid durations and options of chaos are rejected before anything runs',
     ...[[], 'kill', ['pause'], ['partition']].map((faults) => () => chaos({ faults }, workload)),
     () => chaos({ seed: 1 }),
     () => chaos(workload, { seed: 1 }),
-    () => invoke(link, 'cut', 'n1'),
+    () => invoke(link, 'cut', 100),
+    () => chaos({ seed: 1 }, () => {}),
     () => invoke(cluster, 'link', 'n1'),
   ];
   for (const call of calls) await expect(call()).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
