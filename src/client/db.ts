@@ -16,7 +16,7 @@ import { Namespace } from './namespace.ts';
 import { Call } from './requests/call.ts';
 import type { EngineDriver } from './requests/driver.ts';
 import { parseWriteId, type ResolvedWrite, resolveWrite } from './requests/resolve-write.ts';
-import { type CompactResult, unwrapWriteResponse } from './requests/responses.ts';
+import { type CompactResult } from './requests/responses.ts';
 import type { ServiceChange } from './requests/service-listeners.ts';
 
 /** The cluster as the nodes last described it, and this client's connections to it. */
@@ -110,10 +110,7 @@ export class Db extends Namespace implements AsyncDisposable {
    */
   async compact(revision: number, options: CallOptions = NO_OPTIONS): Promise<CompactResult> {
     const operation = { type: 'compact', revision: checkInteger('revision', revision, 1) } as const;
-    const { compactRevision, revision: present } = unwrapWriteResponse(
-      'compact',
-      await this.#root.with(options).write(operation),
-    );
+    const { compactRevision, revision: present } = await this.#root.with(options).execute(operation);
     return { compactRevision, revision: present };
   }
 

@@ -2,7 +2,7 @@
  * Lists the locks, elections, semaphores and queues that exist, and frees a lock. One exists while it has a
  * key.
  */
-import { invalidArgumentError, QuorateError } from '../wire/errors.ts';
+import { hasCode, invalidArgumentError } from '../wire/errors.ts';
 import { parseWaitQueue, waitQueueNamePrefix } from '../wire/keys/wait-queue-keys.ts';
 import { withBigintJson } from './arguments/bigint-json.ts';
 import { checkInteger } from './arguments/checked-options.ts';
@@ -198,7 +198,7 @@ export async function forceRelease(
     );
     return (await deletion).deleted > 0;
   } catch (error) {
-    if (QuorateError.is(error) && error.code === 'FENCED') return false;
+    if (hasCode(error, 'FENCED')) return false;
     throw error;
   }
 }
@@ -269,7 +269,7 @@ async function findNames(
 async function toHolder(call: Call, entry: Entry): Promise<LockHolder> {
   const lease = await (entry.lease === 0n ? undefined : new Leases(call).get(entry.lease))?.catch(
     (error: unknown) => {
-      if (QuorateError.is(error) && error.code === 'PERMISSION_DENIED') return;
+      if (hasCode(error, 'PERMISSION_DENIED')) return;
       throw error;
     },
   );

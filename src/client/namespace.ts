@@ -30,7 +30,6 @@ import {
 } from './listings.ts';
 import { Queue } from './queues/queue.ts';
 
-const NO_OPTIONS = {};
 const LIST_OPTIONS = [...CALL_OPTIONS, 'prefix', 'after', 'limit'] as const;
 
 /**
@@ -171,7 +170,7 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
    * @returns A promise that stays pending until the registration stops. Await it only at shutdown.
    * @throws `PERMISSION_DENIED`, or another error that a retry cannot fix.
    */
-  async keepRegistered(key: Key, value: In, options: RegistrationOptions = NO_OPTIONS): Promise<void> {
+  async keepRegistered(key: Key, value: In, options: RegistrationOptions = {}): Promise<void> {
     await keepRegistered(this.#context, this.#view.key(key), this.#view.value(value), options);
   }
 
@@ -195,7 +194,7 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
    * await db.put('jobs/nightly/state', 'done', { fence: lock });
    * ```
    */
-  async lock(name: string, options: LockOptions = NO_OPTIONS): Promise<LockHandle> {
+  async lock(name: string, options: LockOptions = {}): Promise<LockHandle> {
     return await lock(this.#context, this.#view.fullName('lock', name), options);
   }
 
@@ -207,7 +206,7 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
    * @returns The handle, or `undefined` if the lock is already held.
    * @throws `TOO_MANY_LEASES` if the client's principal has reached its lease quota.
    */
-  async tryLock(name: string, options: LockOptions = NO_OPTIONS): Promise<LockHandle | undefined> {
+  async tryLock(name: string, options: LockOptions = {}): Promise<LockHandle | undefined> {
     return await tryLock(this.#context, this.#view.fullName('lock', name), options);
   }
 
@@ -226,7 +225,7 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
   async withLock<Result>(
     name: string,
     work: (lock: LockHandle) => Result | Promise<Result>,
-    options: LockOptions = NO_OPTIONS,
+    options: LockOptions = {},
   ): Promise<Result> {
     return await withLock(this.#context, this.#view.fullName('lock', name), work, options);
   }
@@ -237,7 +236,7 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
    * @param name - The name of the lock, relative to the namespace.
    * @param options - The timeout and abort signal.
    */
-  async lockStatus(name: string, options: CallOptions = NO_OPTIONS): Promise<LockStatus> {
+  async lockStatus(name: string, options: CallOptions = {}): Promise<LockStatus> {
     return await lockStatus(this.#context, this.#view.fullName('lock', name), options);
   }
 
@@ -246,7 +245,7 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
    *
    * @param options - The name prefix and the page. Set `kind` to list elections or semaphores instead.
    */
-  async listLocks(options: ListOptions & LockKindOption = NO_OPTIONS): Promise<ListPage<LockSummary>> {
+  async listLocks(options: ListOptions & LockKindOption = {}): Promise<ListPage<LockSummary>> {
     return await listLocks(this.#context, this.#view, options);
   }
 
@@ -255,7 +254,7 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
    *
    * @param options - The name prefix and the page.
    */
-  async listQueues(options: ListOptions = NO_OPTIONS): Promise<ListPage<QueueSummary>> {
+  async listQueues(options: ListOptions = {}): Promise<ListPage<QueueSummary>> {
     return await listQueues(this.#context, this.#view, options);
   }
 
@@ -271,7 +270,7 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
   async forceRelease(
     name: string,
     token: number,
-    options: CallOptions & LockKindOption = NO_OPTIONS,
+    options: CallOptions & LockKindOption = {},
   ): Promise<boolean> {
     return await forceRelease(this.#context, this.#view, { name, token }, options);
   }
@@ -314,7 +313,7 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
    * @param grant - A lock handle, or `{ lock: name, token }` in another process.
    * @param options - The timeout and abort signal.
    */
-  async verify(grant: LockToken, options: CallOptions = NO_OPTIONS): Promise<VerifyResult> {
+  async verify(grant: LockToken, options: CallOptions = {}): Promise<VerifyResult> {
     return await this.fences.verify(grant, options);
   }
 }

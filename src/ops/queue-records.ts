@@ -76,8 +76,8 @@ export const DEFAULT_RETRY = { maxAttempts: 5, backoffMs: 1_000, maxBackoffMs: 3
 export const ABANDONED_ERROR = 'the worker stopped or disconnected before finishing the job';
 
 const MAX_DATE_MS = 8.64e15;
-/** A time in the year 6429. */
-const MAX_RUN_AT_MS = 2 ** 47;
+/** 2^47, a time in the year 6429. Bundlers would keep the expression. */
+const MAX_RUN_AT_MS = 140_737_488_355_328;
 const QUEUE_PREFIX = /^~queue\/[^#]{1,4096}#/u;
 const JOB_ID = /^(\d{16})-(\d{5})$/u;
 const WORKER_ID = /^\d{20}$/u;
@@ -231,6 +231,11 @@ export function parseWorkerState(json: string): WorkerState {
     claimed: typeof fields['claimed'] === 'string' ? fields['claimed'] : undefined,
     ...retrySettingsOf(fields),
   };
+}
+
+/** Returns `who` of a worker's state, which is all that the SDK reads. */
+export function parseWorkerLabel(json: string): string | undefined {
+  return textOf(parseFields(json), 'who');
 }
 
 export function maxAttemptsOf(job: RetrySettings, worker: RetrySettings): number {

@@ -13,7 +13,7 @@ import { defineOp, defineWrite, type KeyAccess } from './spec.ts';
 /** The most jobs that one `queueTake` completes, and the most that it claims. */
 export const MAX_JOBS_PER_TAKE = 128;
 /** The most bytes of payloads and states that one `queueTake` claims. Its first job may be larger. */
-export const MAX_BYTES_PER_TAKE: number = 1 << 20;
+export const MAX_BYTES_PER_TAKE = 1_048_576;
 /**
  * The most jobs that one worker may hold. All other writes wait while they are requeued after its lease
  * expires.

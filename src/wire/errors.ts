@@ -329,6 +329,14 @@ export function withoutStackTrace(make: () => QuorateError): QuorateError {
   }
 }
 
+/** Whether a thrown value is a `QuorateError` with this code. */
+export function hasCode<Code extends ErrorCode>(
+  thrown: unknown,
+  code: Code,
+): thrown is QuorateError & { readonly code: Code } {
+  return QuorateError.is(thrown) && thrown.code === code;
+}
+
 /** Creates an error whose `details.hint` tells the user what to do next. */
 export function errorWithHint(
   code: ErrorCode,
@@ -337,6 +345,12 @@ export function errorWithHint(
   init: Omit<QuorateErrorInit, 'details'> = {},
 ): QuorateError {
   return new QuorateError(code, message, { ...init, details: { hint } });
+}
+
+/** Creates the error for something of `actual` bytes, which exceeds `limit`. */
+export function tooLargeError(code: ErrorCode, what: string, actual: number, limit: number): QuorateError {
+  const message = `${what} is too large: ${actual} bytes; the limit is ${limit}`;
+  return new QuorateError(code, message, { details: { limit, actual } });
 }
 
 /** Creates an INVALID_ARGUMENT error. `hint` tells the user what to do next. */

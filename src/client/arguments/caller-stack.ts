@@ -10,6 +10,7 @@
  * that the application awaits is about to reject. V8 then finds the awaiting functions by following that
  * promise (https://v8.dev/docs/stack-trace-api#async-stack-traces). A successful call captures nothing.
  */
+import { isObject } from '../../base/is-object.ts';
 import { QuorateError, withoutStackTrace } from '../../wire/errors.ts';
 
 export type Method<This = unknown> = (this: This, ...args: unknown[]) => unknown;
@@ -43,7 +44,7 @@ export function fromApplication(thrown: unknown): unknown {
 export function callerReporter(call: string): (result: unknown) => unknown {
   const rethrow = rethrowWithCaller(call);
   return function report(result): unknown {
-    if (typeof result !== 'object' || result === null) return result;
+    if (!isObject(result)) return result;
     if ('catch' in result && isMethod(result.catch)) return result.catch(rethrow);
     // Replacing `next` on one array iterator would make V8 drop its fast paths for all of them.
     if ('next' in result && isMethod(result.next) && !(Symbol.iterator in result)) {
@@ -78,8 +79,8 @@ function rethrowWithCaller(call: string): (error: unknown) => never {
   };
 }
 
-function copyOf({ code, message, outcome, details, cause }: QuorateError): QuorateError {
-  return withoutStackTrace(() => new QuorateError(code, message, { outcome, details, cause }));
+function copyOf(error: QuorateError): QuorateError {
+  return withoutStackTrace(() => new QuorateError(error.code, error.message, error));
 }
 
 /**

@@ -2,7 +2,9 @@
  * Validates the options of SDK calls. Unknown option names are rejected, and so are `null` and conditions with
  * the value `undefined`. Otherwise a typo could turn a conditional write into an unconditional write.
  */
+
 import { MAX_TIMER_MS } from '../../base/clock.ts';
+import { isObject } from '../../base/is-object.ts';
 import { findInvisibleText } from '../../base/misleading-text.ts';
 import { trimFileValue } from '../../input/trim-file-value.ts';
 import { encoder } from '../../wire/bytes/text-coders.ts';
@@ -95,17 +97,16 @@ export function isIndex(value: unknown): boolean {
  * Throws if a read without options, such as `tx.get`, was given some. Any other extra argument is ignored.
  */
 export function checkReadHasNoOptions(extra: unknown): void {
-  if (typeof extra !== 'object' || extra === null || isBuiltIn(extra)) return;
+  if (!isObject(extra) || isBuiltIn(extra)) return;
   const [name] = Object.keys(extra);
   if (name !== undefined) throw invalidArgumentError(`unknown option "${name}"; this method has no options`);
 }
 
 export function checkOptionNames(names: readonly string[], options: unknown): void {
-  const isObject = typeof options === 'object' && options !== null;
-  if (!isObject || isBuiltIn(options)) {
+  if (!isObject(options) || isBuiltIn(options)) {
     // Text in the place of the options of `connect` is probably a password or a token.
     const isSecret = names === CONNECT_OPTIONS && typeof options === 'string';
-    const given = isObject ? BUILT_INS : isSecret ? 'a string' : describeValue(options);
+    const given = isObject(options) ? BUILT_INS : isSecret ? 'a string' : describeValue(options);
     throw invalidArgumentError(`options must be an object with any of ${names.join(', ')}, not ${given}`);
   }
   for (const name of Object.keys(options)) {
@@ -127,7 +128,7 @@ function checkNotNull(fields: object, name: string): void {
  * in the error message.
  */
 export function checkNoUnknownFields(what: string, given: object, fields: readonly string[]): void {
-  if (typeof given !== 'object' || given === null || Array.isArray(given)) {
+  if (!isObject(given) || Array.isArray(given)) {
     throw invalidArgumentError(`${what} must be an object, not ${describeValue(given)}`);
   }
   if (isBuiltIn(given)) throw invalidArgumentError(`${what} must be an object, not ${BUILT_INS}`);
@@ -154,7 +155,7 @@ function isBuiltIn(value: object): boolean {
  * polyfill.
  */
 function isSignal(value: unknown): boolean {
-  return typeof value === 'object' && value !== null && 'aborted' in value && 'addEventListener' in value;
+  return isObject(value) && 'aborted' in value && 'addEventListener' in value;
 }
 
 export function checkArray<T>(name: string, list: readonly T[]): readonly T[] {
@@ -171,7 +172,7 @@ export function describeValue(value: unknown): string {
   if (typeof value === 'bigint') return `${value}n`;
   if (typeof value === 'function') return 'a function';
   if (Array.isArray(value)) return 'an array';
-  return typeof value === 'object' && value !== null ? 'an object' : String(value);
+  return isObject(value) ? 'an object' : String(value);
 }
 
 export function checkTimeout(timeoutMs: number): number {
@@ -231,7 +232,7 @@ export function checkTls(tls: string | TlsOptions | undefined): string | TlsOpti
   if (tls === undefined) return null;
   if (typeof tls === 'string') return tls;
   // A URL has no fields of its own, so it would pass as empty options.
-  if (typeof tls !== 'object' || tls === null || 'href' in tls) {
+  if (!isObject(tls) || 'href' in tls) {
     throw invalidArgumentError('tls must be the path of a directory as a string, or { ca, cert, key }');
   }
   checkOptionNames(['ca', 'cert', 'key'], tls);
@@ -352,7 +353,7 @@ function toLeaseField(options: LeaseOptions): { readonly lease?: bigint | 'keep'
   if (!('lease' in options)) return keeps ? { lease: 'keep' } : {};
   if (keeps) throw invalidArgumentError('lease and keepLease are mutually exclusive');
   const { lease } = options;
-  return { lease: checkLeaseId('lease', typeof lease === 'object' && lease !== null ? lease.id : lease) };
+  return { lease: checkLeaseId('lease', isObject(lease) ? lease.id : lease) };
 }
 
 /**

@@ -1,5 +1,6 @@
 /** Codecs, which convert an application's values to the bytes that are stored, and back. */
 
+import { isObject } from '../../base/is-object.ts';
 import { messageOf } from '../../base/thrown.ts';
 import { checkArgumentCount } from '../../input/extra-arguments.ts';
 import { strictDecoder } from '../../wire/bytes/text-coders.ts';
@@ -45,7 +46,7 @@ export function checkCodec<In, Out>(codec: Codec<In, Out>): Codec<In, Out> {
 }
 
 function isCodec(codec: unknown): boolean {
-  if (typeof codec !== 'object' || codec === null) return false;
+  if (!isObject(codec)) return false;
   // A schema of zod has these methods too, but they do not convert to bytes.
   return 'encode' in codec && 'decode' in codec && !('~standard' in codec);
 }

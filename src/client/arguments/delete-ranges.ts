@@ -1,4 +1,5 @@
 /** Checks the range of a delete, so that an unset variable cannot widen it to keys that it does not name. */
+import { isObject } from '../../base/is-object.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
 import { checkNoUnknownFields, describeValue } from './checked-options.ts';
 import type { Key } from './keys.ts';
@@ -71,5 +72,5 @@ export function checkDeleteBounds(target: DeleteRange, namespace: string): void 
 }
 
 function hasAllField(target: DeleteRange): target is Extract<DeleteRange, { all: true }> {
-  return typeof target === 'object' && target !== null && 'all' in target;
+  return isObject(target) && 'all' in target;
 }

@@ -3,7 +3,8 @@
  * with a write to prove that the client still holds the lock.
  */
 
-import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
+import { isObject } from '../../base/is-object.ts';
+import { hasCode, invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { describeWaitQueue, waitQueuePrefix } from '../../wire/keys/wait-queue-keys.ts';
 import type { Fence } from '../../wire/messages/client-protocol.ts';
 import { checkInteger } from './checked-options.ts';
@@ -18,14 +19,9 @@ import type { FenceOptions, LockIdentifier, LockToken } from './options.ts';
 export function withFenceErrorContext<T>(fence: Fence | undefined, write: Promise<T>): Promise<T> {
   if (fence === undefined) return write;
   return write.catch((error: unknown) => {
-    if (!QuorateError.is(error) || error.code !== 'FENCED') throw error;
+    if (!hasCode(error, 'FENCED')) throw error;
     const shown = `token ${fence.token} of ${describeWaitQueue(keyText(fence.waitQueue))}`;
-    const { outcome, details, cause } = error;
-    throw new QuorateError('FENCED', `${error.message}; the write used ${shown}`, {
-      outcome,
-      details,
-      cause,
-    });
+    throw new QuorateError('FENCED', `${error.message}; the write used ${shown}`, error);
   });
 }
 
@@ -42,8 +38,8 @@ export function toFence(grant: LockToken | undefined, names: LockNames): Fence {
 }
 
 export function toWaitQueuePrefix(id: LockIdentifier | undefined, names: LockNames): Uint8Array {
-  if (typeof id === 'object' && id !== null) {
-    if ('waitQueue' in id) return keyBytes(id.waitQueue, undefined);
+  if (isObject(id)) {
+    if ('waitQueue' in id) return keyBytes(id.waitQueue);
     if ('lock' in id) return waitQueuePrefix('lock', names.fullName('lock', id.lock));
     if ('election' in id) return waitQueuePrefix('election', names.fullName('election', id.election));
   }

@@ -175,7 +175,7 @@ function toDedupFields({ dedupId, dedupMs }: JobOptions): Pick<PushOperation, 'd
     );
   }
   return {
-    dedupId: keyBytes(dedupId, undefined),
+    dedupId: keyBytes(dedupId),
     dedupMs: checkDelay('dedupMs', dedupMs ?? DEDUP_WINDOW_MS),
   };
 }

@@ -10,9 +10,9 @@
  * So the text of every key that a scan returns can be used to read that key again.
  */
 import { isBytes } from '../../wire/bytes/is-bytes.ts';
-import { encoder, strictDecoder } from '../../wire/bytes/text-coders.ts';
+import { encoder, strictDecoder, tryDecodeUtf8 } from '../../wire/bytes/text-coders.ts';
 import { REQUEST_BYTES_HARD_LIMIT } from '../../wire/defaults.ts';
-import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
+import { invalidArgumentError, tooLargeError } from '../../wire/errors.ts';
 
 /**
  * A key, as text or bytes. Text is stored as UTF-8. Together with the prefix of its namespace, a key must
@@ -34,7 +34,7 @@ const NO_PREFIX: Uint8Array = new Uint8Array(0);
  * Returns a copy of the key's bytes, preceded by the namespace's `prefix`. Throws if the result is empty or
  * too long.
  */
-export function keyBytes(key: Key, maxBytes: number | undefined, prefix = NO_PREFIX): Uint8Array {
+export function keyBytes(key: Key, maxBytes?: number, prefix = NO_PREFIX): Uint8Array {
   const bytes = rangeBoundBytes(key, maxBytes, prefix);
   if (bytes.length === 0) throw invalidArgumentError('a key cannot be empty');
   return bytes;
@@ -51,8 +51,7 @@ export function rangeBoundBytes(
   const own = typeof key === 'string' ? bytesOfText(key) : copyKeyBytes(key);
   const bytes = prefix.length === 0 ? own : concatBytes(prefix, own);
   if (bytes.length <= limit) return bytes;
-  const message = `key is too large: ${bytes.length} bytes; the limit is ${limit}`;
-  throw new QuorateError('KEY_TOO_LARGE', message, { details: { limit, actual: bytes.length } });
+  throw tooLargeError('KEY_TOO_LARGE', 'key', bytes.length, limit);
 }
 
 export function concatBytes(prefix: Uint8Array, key: Uint8Array): Uint8Array {
@@ -67,7 +66,7 @@ function copyKeyBytes(key: unknown): Uint8Array {
   throw invalidArgumentError(`key must be a string or a Uint8Array, not ${typeNameOf(key)}`);
 }
 
-function typeNameOf(value: unknown): string {
+export function typeNameOf(value: unknown): string {
   return value === null ? 'null' : typeof value;
 }
 
@@ -102,11 +101,7 @@ function bytesOfAscii(text: string): Uint8Array | null {
 }
 
 export function keyText(bytes: Uint8Array): string {
-  try {
-    return strictDecoder.decode(bytes);
-  } catch {
-    return decodeWithSurrogateEscapes(bytes);
-  }
+  return tryDecodeUtf8(bytes) ?? decodeWithSurrogateEscapes(bytes);
 }
 
 /**
@@ -134,12 +129,7 @@ function utf8SequenceLengthAt(bytes: Uint8Array, at: number): number {
   const length =
     first < 0x80 ? 1 : first < 0xc2 ? 0 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : first < 0xf5 ? 4 : 0;
   if (length < 2) return length;
-  try {
-    strictDecoder.decode(bytes.subarray(at, at + length));
-    return length;
-  } catch {
-    return 0;
-  }
+  return tryDecodeUtf8(bytes.subarray(at, at + length)) === null ? 0 : length;
 }
 
 /** Compares keys byte by byte, as the store does. A key sorts before all longer keys that begin with it. */

@@ -129,6 +129,11 @@ export class KeyspaceView<In, Out> {
     return visibleSubranges(this.target(target), this.hiddenIn(target));
   }
 
+  /** Returns the same as `parts`, but rejects a single key. */
+  partsOfRange(range: Range): readonly KeyRange[] {
+    return visibleSubranges(this.range(range), this.hiddenIn(range));
+  }
+
   /** Returns the same as `parts`, for a delete. Every way to delete a range must call this method. */
   partsToDelete(target: Key | DeleteRange): readonly KeyRange[] {
     if (typeof target === 'string' || isBytes(target)) return this.parts(target);

@@ -1,5 +1,6 @@
 /** Classifies an application's values. The checks also work for values from other JavaScript realms. */
 
+import { isObject } from '../../base/is-object.ts';
 import { isErrorLike } from '../../base/thrown.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
 import { compareKeys } from './keys.ts';
@@ -41,8 +42,8 @@ export interface Format {
   readonly name: string;
   /** A property name that the encoding changes. */
   readonly reservedKey?: string;
-  /** The deepest nesting that the encoding can read back. */
-  readonly maxDepth?: number;
+  /** Throws if the encoding cannot read back a container inside `depth` others. */
+  readonly checkDepth?: (depth: number) => void;
   /** Describes the part of a string that the encoding changes; undefined if it preserves the string. */
   readonly lostText?: (text: string) => string | undefined;
   /** Returns the values nested in a type that the encoding adds to JSON; undefined for other types. */
@@ -67,11 +68,7 @@ export function checkEncodable(root: unknown, format: Format): void {
     if (isJsonPrimitive(value)) return visit(value, isProperty);
     if (value === undefined && isProperty) return;
     const fields = format.extensionFields?.(value) ?? (hasFields(value) ? value : reject(describe(value)));
-    if (ancestors.length === format.maxDepth) {
-      throw invalidArgumentError(
-        `${format.name} cannot represent more than ${format.maxDepth} levels of nesting`,
-      );
-    }
+    format.checkDepth?.(ancestors.length);
     ancestors.push(given);
     for (const key of Array.isArray(fields) ? fields.keys() : Object.keys(fields)) {
       path.push(key);
@@ -130,10 +127,6 @@ function isSameApartFromFields(a: object, b: object, encode: (value: unknown) =>
   if (Array.isArray(a)) return a.length === Reflect.get(b, 'length');
   if (isPlain(a) && applyToJson(a) === a) return true;
   return compareKeys(encode(a), encode(b)) === 0;
-}
-
-function isObject(value: unknown): value is object {
-  return typeof value === 'object' && value !== null;
 }
 
 function isJsonPrimitive(value: unknown): boolean {

@@ -1,3 +1,4 @@
+import { isObject } from '../../base/is-object.ts';
 import { isBytes } from '../../wire/bytes/is-bytes.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
 import { prefixRange } from '../../wire/keys/ranges.ts';
@@ -53,7 +54,7 @@ const RANGE_USAGE = 'range must be { prefix } or { start, end }';
  * rejected, so that a misspelled field cannot select all keys.
  */
 export function toKeyRange(range: Range, maxKeyBytes: number | undefined, prefix?: Uint8Array): KeyRange {
-  if (typeof range !== 'object' || range === null || Array.isArray(range)) {
+  if (!isObject(range) || Array.isArray(range)) {
     throw invalidArgumentError(`${RANGE_USAGE}, not ${describeValue(range)}`);
   }
   for (const field of Object.keys(range)) {

@@ -1,6 +1,7 @@
 import { isBytes } from '../../wire/bytes/is-bytes.ts';
 import { encoder } from '../../wire/bytes/text-coders.ts';
-import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
+import { invalidArgumentError, tooLargeError } from '../../wire/errors.ts';
+import { typeNameOf } from './keys.ts';
 
 /**
  * A value, as text or bytes. Text is stored as UTF-8, in which a lone surrogate is replaced with U+FFFD.
@@ -22,13 +23,11 @@ export type DecodedValue<In> = [In, Value] extends [Value, In] ? Uint8Array : In
 export function valueBytes(value: Value, maxBytes: number | undefined): Uint8Array {
   const bytes = typeof value === 'string' ? encoder.encode(value) : checkValueBytes(value);
   if (maxBytes === undefined || bytes.length <= maxBytes) return bytes;
-  const message = `value is too large: ${bytes.length} bytes; the limit is ${maxBytes}`;
-  throw new QuorateError('VALUE_TOO_LARGE', message, { details: { limit: maxBytes, actual: bytes.length } });
+  throw tooLargeError('VALUE_TOO_LARGE', 'value', bytes.length, maxBytes);
 }
 
 function checkValueBytes(value: unknown): Uint8Array {
   if (isBytes(value)) return value;
-  const found = value === null ? 'null' : typeof value;
   const advice = value === undefined ? '' : '; for other values use db.withCodec(json())';
-  throw invalidArgumentError(`value must be a string or a Uint8Array, not ${found}${advice}`);
+  throw invalidArgumentError(`value must be a string or a Uint8Array, not ${typeNameOf(value)}${advice}`);
 }

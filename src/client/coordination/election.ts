@@ -1,4 +1,4 @@
-import { QuorateError } from '../../wire/errors.ts';
+import { hasCode, QuorateError } from '../../wire/errors.ts';
 import { describeWaitQueue, parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import { fromApplication } from '../arguments/caller-stack.ts';
 import { CALL_OPTIONS, checkFunction, READ_OPTIONS } from '../arguments/checked-options.ts';
@@ -183,7 +183,7 @@ export class Election<In = Value, Out = DecodedValue<In>> {
         const { reason } = over.signal;
         const { cause, name }: Partial<Error> = Object(error);
         const isAbortError = error === reason || cause === reason || name === 'AbortError';
-        if (isFenced(error)) driver.warn(error);
+        if (hasCode(error, 'FENCED')) driver.warn(error);
         else if (!isAbortError) throw fromApplication(error);
         return 'finished';
       }
@@ -210,7 +210,7 @@ export class Election<In = Value, Out = DecodedValue<In>> {
     { token, lost }: LockHandle,
     signal: AbortSignal | undefined,
   ): Promise<boolean> {
-    if (!isFenced(error)) return false;
+    if (!hasCode(error, 'FENCED')) return false;
     const { store, root } = this.#context;
     const key = sequentialKeyText(this.#waitQueue, token);
     const waiter = new Waiter(root.untraced().waiting({ signal }), this.#waitQueue);
@@ -273,10 +273,6 @@ export class Election<In = Value, Out = DecodedValue<In>> {
       }
     }
   }
-}
-
-function isFenced(error: unknown): error is QuorateError {
-  return QuorateError.is(error) && error.code === 'FENCED';
 }
 
 /**

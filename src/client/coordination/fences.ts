@@ -10,7 +10,7 @@ import type { KeyspaceView } from '../arguments/keyspace-view.ts';
 import { defineMethods } from '../arguments/methods.ts';
 import type { CallOptions, LockIdentifier, LockToken } from '../arguments/options.ts';
 import type { Call } from '../requests/call.ts';
-import { checkNotAborted, unwrapReadResponse, unwrapWriteResponse } from '../requests/responses.ts';
+import { checkNotAborted } from '../requests/responses.ts';
 
 /** A fenced prefix, as returned by `fences.list`. */
 export interface FencedPrefixInfo {
@@ -32,8 +32,6 @@ export interface VerifyResult {
   /** The fencing token of the lock's holder when the cluster responded; `undefined` if the lock was free. */
   readonly current: number | undefined;
 }
-
-const NO_OPTIONS = {};
 
 /**
  * Manages fenced prefixes, as `db.fences`. Every write under a fenced prefix must carry the current fencing
@@ -68,13 +66,13 @@ export class Fences {
    * @param options - The timeout and abort signal.
    * @throws `TOO_MANY_FENCES` if the client's principal has reached its quota of fenced prefixes.
    */
-  async set(prefix: Key, waitQueue: LockIdentifier, options: CallOptions = NO_OPTIONS): Promise<void> {
+  async set(prefix: Key, waitQueue: LockIdentifier, options: CallOptions = {}): Promise<void> {
     const operation = {
       type: 'fenceSet',
       prefix: this.#view.key(prefix),
       waitQueue: toWaitQueuePrefix(waitQueue, this.#view),
     } as const;
-    unwrapWriteResponse('fenceSet', await this.#root.with(options).write(operation));
+    await this.#root.with(options).execute(operation);
   }
 
   /**
@@ -84,9 +82,9 @@ export class Fences {
    * @param options - The timeout and abort signal.
    * @returns `false` if the prefix had no fence.
    */
-  async remove(prefix: Key, options: CallOptions = NO_OPTIONS): Promise<boolean> {
+  async remove(prefix: Key, options: CallOptions = {}): Promise<boolean> {
     const operation = { type: 'fenceRemove', prefix: this.#view.key(prefix) } as const;
-    return unwrapWriteResponse('fenceRemove', await this.#root.with(options).write(operation)).removed;
+    return (await this.#root.with(options).execute(operation)).removed;
   }
 
   /**
@@ -94,12 +92,12 @@ export class Fences {
    *
    * @param options - The timeout and abort signal.
    */
-  async *list(options: CallOptions = NO_OPTIONS): AsyncGenerator<FencedPrefixInfo, void, undefined> {
+  async *list(options: CallOptions = {}): AsyncGenerator<FencedPrefixInfo, void, undefined> {
     let after: Uint8Array | null = null;
     for (;;) {
-      const response = await this.#root.with(options).read({ type: 'fenceList', after });
-      const { fences, more }: { fences: readonly FencedPrefixWithCreator[]; more: boolean } =
-        unwrapReadResponse('fenceList', response).result;
+      const { fences, more }: { fences: readonly FencedPrefixWithCreator[]; more: boolean } = await this.#root
+        .with(options)
+        .query({ type: 'fenceList', after });
       for (const { prefix, waitQueue, principal } of fences) {
         if (!this.#view.contains(prefix)) continue;
         checkNotAborted(options.signal);
@@ -115,12 +113,11 @@ export class Fences {
    *
    * @internal
    */
-  async verify(grant: LockToken, options: CallOptions = NO_OPTIONS): Promise<VerifyResult> {
-    const response = await this.#root.with(options).read({
+  async verify(grant: LockToken, options: CallOptions = {}): Promise<VerifyResult> {
+    const { holds, current } = await this.#root.with(options).query({
       type: 'fenceVerify',
       ...toFence(grant, this.#view),
     });
-    const { holds, current } = unwrapReadResponse('fenceVerify', response).result;
     return { holds, current: current ?? undefined };
   }
 }

@@ -73,7 +73,7 @@ export class LockKeyMonitor {
       undo = NO_OP;
     };
     const onDeleted = (): void => {
-      const name = describeWaitQueue(keyText(keyBytes(sequentialKey.key, undefined)));
+      const name = describeWaitQueue(keyText(keyBytes(sequentialKey.key)));
       const message = `${name} was lost: its key was deleted, or its lease expired or was revoked`;
       void lease.end(undefined, new QuorateError('LEASE_NOT_FOUND', message));
     };

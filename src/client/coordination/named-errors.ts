@@ -15,7 +15,7 @@ export function namedCall<T>(
   work: (call: Call) => Promise<T>,
 ): Promise<T> {
   const named = work(call.untraced()).catch((error: unknown) => {
-    throw QuorateError.is(error) ? addErrorContext(waitQueue, error) : error;
+    throw nameThrown(waitQueue, error);
   });
   return call.driver.trace(operation, waitQueue, () => named);
 }
@@ -24,6 +24,10 @@ export function namedCall<T>(
 export function addErrorContext(waitQueue: string, error: QuorateError, event = ''): QuorateError {
   const name = describeWaitQueue(waitQueue);
   if (error.message.includes(printableMessage(name))) return error;
-  const { code, message, outcome, details, cause } = error;
-  return new QuorateError(code, `${name}${event}: ${message}`, { outcome, details, cause });
+  return new QuorateError(error.code, `${name}${event}: ${error.message}`, error);
+}
+
+/** Like `addErrorContext`, but returns anything other than a `QuorateError` as it is. */
+export function nameThrown(waitQueue: string, thrown: unknown): unknown {
+  return QuorateError.is(thrown) ? addErrorContext(waitQueue, thrown) : thrown;
 }

@@ -7,7 +7,7 @@
  *   our lease, another lease, none         belongs to a successor
  *   our lease, deleted, none               was lost, and the registration starts again
  */
-import { QuorateError } from '../../wire/errors.ts';
+import { hasCode } from '../../wire/errors.ts';
 import type { Call } from '../requests/call.ts';
 import type { CoordinationContext } from './lock-handle.ts';
 
@@ -45,7 +45,7 @@ export async function writeIfDetached(
       await write(current.modRevision);
       return;
     } catch (error) {
-      if (!QuorateError.is(error) || error.code !== 'CONFLICT') throw error;
+      if (!hasCode(error, 'CONFLICT')) throw error;
     }
   }
 }

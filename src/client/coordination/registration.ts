@@ -1,6 +1,6 @@
 /** Implements `keepRegistered`, which keeps a key on a lease and writes it again after each loss. */
 import { exponentialBackoffMs, withEqualJitter } from '../../base/backoff.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { hasCode, QuorateError } from '../../wire/errors.ts';
 import type { Operation } from '../../wire/messages/client-protocol.ts';
 import { checkFunction } from '../arguments/checked-options.ts';
 import { keyText } from '../arguments/keys.ts';
@@ -9,7 +9,6 @@ import { CLEANUP_TIMEOUT_MS } from '../engine/rules/timeouts-and-limits.ts';
 import { isLeaseGone } from '../leases/lease.ts';
 import type { Call } from '../requests/call.ts';
 import type { Registration } from '../requests/registered-keys.ts';
-import { unwrapWriteResponse } from '../requests/responses.ts';
 import { pause, waitAtMost } from '../requests/waits.ts';
 import { type CoordinationContext, DEFAULT_LOCK_TTL_MS } from './lock-handle.ts';
 import { addErrorContext } from './named-errors.ts';
@@ -219,7 +218,7 @@ async function restore(
     { target: { start: key, end: null }, operator: '=', operand: { type: 'version', number: 0 } },
   ] as const;
   const txn = { type: 'txn', when, do: [{ ...attach, value }], otherwise: [attach] } as const;
-  return unwrapWriteResponse('txn', await call.write(txn));
+  return await call.execute(txn);
 }
 
 /** Returns a put that attaches a key to a lease. The key keeps its value, and loses its TTL. */
@@ -229,7 +228,7 @@ function attachStep(key: Uint8Array, lease: bigint): Extract<Operation, { type: 
 
 /** After a timeout the put may still be applied, and a revocation would then delete the key. */
 function keepsLeaseAfter(error: unknown): error is QuorateError {
-  return QuorateError.is(error) && error.code === 'TIMEOUT';
+  return hasCode(error, 'TIMEOUT');
 }
 
 /**
@@ -248,7 +247,7 @@ async function* reattach(
         ...attachStep(put.key, put.lease),
         conditions: [{ type: 'revision', modRevision }],
       } as const;
-      unwrapWriteResponse('put', await call.write(operation));
+      await call.execute(operation);
     });
   } catch (error) {
     if (signal.aborted) return;

@@ -27,7 +27,7 @@ export function waitQueuePrefixText(kind: WaitQueueKind, name: string): string {
 }
 
 export function sequentialKeyText(waitQueue: string, token: number): string {
-  return keyText(toSequentialKey(keyBytes(waitQueue, undefined), token));
+  return keyText(toSequentialKey(keyBytes(waitQueue), token));
 }
 
 /** The result of `joinSteps`. */

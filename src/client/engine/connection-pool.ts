@@ -87,8 +87,8 @@ export class ConnectionPool {
    */
   #strandedSince: Millis | null = null;
   /** Until when the client counts as active, and until when it measures its distance to all nodes. */
-  #activeUntil: Millis = Number.NEGATIVE_INFINITY;
-  #measuresUntil: Millis = Number.NEGATIVE_INFINITY;
+  #activeUntil: Millis = -Infinity;
+  #measuresUntil: Millis = -Infinity;
   /**
    * When the client stops waiting for the addresses of its URL. Infinity before the first handshake; null
    * once settled.
@@ -415,7 +415,7 @@ export class ConnectionPool {
     this.#revisions.add(seenRevision, now);
     let isMeasuring = now < this.#measuresUntil;
     let hasLeader = false;
-    let unansweredPingAt = Number.NEGATIVE_INFINITY;
+    let unansweredPingAt = -Infinity;
     for (const link of this.#links) {
       isMeasuring ||= link.watchesMoveAt !== null;
       hasLeader ||= link.isLeader;

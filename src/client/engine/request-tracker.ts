@@ -12,7 +12,7 @@ import { PendingGrants } from './queues/pending-grants.ts';
 import { SendQueues } from './queues/send-queues.ts';
 import { predecessorsOf, WriteOrder } from './queues/write-order.ts';
 import { scheduleResends } from './resends.ts';
-import { ID_RANGES, RequestIdAllocator } from './rules/request-ids.ts';
+import { REQUEST_IDS, RequestIdAllocator } from './rules/request-ids.ts';
 import {
   bypassesOverloadCheck,
   isRenewalRequest,
@@ -73,7 +73,7 @@ export class RequestTracker {
   readonly #random: RandomFunction;
   readonly #retry: boolean;
   readonly #history: RevisionRollbackDetector;
-  readonly #ids = new RequestIdAllocator(ID_RANGES.requests);
+  readonly #ids = new RequestIdAllocator(REQUEST_IDS);
   readonly #open = new PendingRequests();
   readonly #budget = new RetryBudget();
   readonly #order = new WriteOrder();

@@ -8,7 +8,7 @@ import type { DecodeResult } from '../../wire/frames/decoding.ts';
 import type { RequestId, ServerMessage } from '../../wire/messages/client-protocol.ts';
 import { errorFromFailedMessage } from '../../wire/messages/failure-to-error.ts';
 import { decodeWatchEvents } from '../../wire/messages/watch-events.ts';
-import { ID_RANGES, RequestIdAllocator } from './rules/request-ids.ts';
+import { RequestIdAllocator, WATCH_IDS } from './rules/request-ids.ts';
 import { isTransient, type RandomFunction, retryDelayMs } from './rules/retry-policy.ts';
 import {
   MIN_STABLE_CONNECTION_MS,
@@ -54,7 +54,7 @@ export class WatchTracker {
   readonly #random: RandomFunction;
   readonly #retry: boolean;
   readonly #history: RevisionRollbackDetector;
-  readonly #requestIds = new RequestIdAllocator(ID_RANGES.watches);
+  readonly #requestIds = new RequestIdAllocator(WATCH_IDS);
   readonly #open = new Map<WatchId, OpenWatch>();
   /** Watches that are waiting to be attached to a node. */
   readonly #waiting = new Set<OpenWatch>();
@@ -209,8 +209,7 @@ export class WatchTracker {
       watch.avoid.rejectsWatchesUntil = now + WATCH_REJECTION_BACKOFF_MS;
     }
     watch.bestError = moreInformativeError(watch.bestError, error);
-    this.#detach(watch);
-    this.#waiting.add(watch);
+    this.#requeue(watch);
   }
 
   /**

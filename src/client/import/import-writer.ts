@@ -1,5 +1,6 @@
 /** Packs the puts and deletes of an import into transactions, and sends them in order. */
 
+import { isObject } from '../../base/is-object.ts';
 import { errorCodeOf } from '../../base/thrown.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { Entry } from '../arguments/entry.ts';
@@ -163,5 +164,5 @@ export class ImportWriter {
 }
 
 function isTxnResult(result: unknown): result is Extract<TxnStepResult, { succeeded: boolean }> {
-  return typeof result === 'object' && result !== null && 'succeeded' in result;
+  return isObject(result) && 'succeeded' in result;
 }

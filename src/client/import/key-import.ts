@@ -3,6 +3,7 @@
  * of one transaction: first to check them and compare them with the store, and then to write.
  */
 
+import { isObject } from '../../base/is-object.ts';
 import { errorCodeOf } from '../../base/thrown.ts';
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import {
@@ -323,7 +324,7 @@ export class KeyImport<In> {
 
 function toRepeatable<In>(entries: ImportEntries<In>): Extract<ImportEntries<In>, () => unknown> {
   if (typeof entries === 'function') return entries;
-  if (typeof entries !== 'object' || entries === null || !(Symbol.iterator in entries)) {
+  if (!isObject(entries) || !(Symbol.iterator in entries)) {
     throw invalidArgumentError(
       'importKeys requires an array of { key, value }, or a function that yields them',
     );

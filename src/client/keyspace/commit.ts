@@ -12,7 +12,7 @@ import { withFenceErrorContext } from '../arguments/fence.ts';
 import type { CompletionTarget } from '../arguments/job-options.ts';
 import { CLEANUP_TIMEOUT_MS } from '../engine/rules/timeouts-and-limits.ts';
 import type { Call } from '../requests/call.ts';
-import { unwrapReadResponse, unwrapWriteResponse } from '../requests/responses.ts';
+import { unwrapWriteResponse } from '../requests/responses.ts';
 import { splitStep } from '../requests/split-steps.ts';
 import type { BufferedTxn } from './transact.ts';
 import { deleteStep } from './write-buffer.ts';
@@ -62,7 +62,7 @@ export async function findConflict(call: Call, when: readonly Compare[]): Promis
   const searches = [when.slice(0, middle), when.slice(middle)].map(async (half) => {
     const brief = call.withTimeout(Math.min(call.nextTimeoutMs(), CLEANUP_TIMEOUT_MS));
     const query = { ...empty, do: half.map((compare) => ({ ...empty, when: [compare] })) };
-    const { results } = unwrapReadResponse('txn', await brief.read(query)).result;
+    const { results } = await brief.query(query);
     return half[results.findIndex((result) => result.type === 'txn' && !result.succeeded)]?.target;
   });
   // The caller must get CONFLICT even if the search fails.

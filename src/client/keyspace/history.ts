@@ -2,7 +2,7 @@
  * Lists the versions of a key. A node names the revisions that changed the key, and the client reads the key
  * at each.
  */
-import { QuorateError } from '../../wire/errors.ts';
+import { hasCode } from '../../wire/errors.ts';
 import { checkInteger } from '../arguments/checked-options.ts';
 import type { Entry } from '../arguments/entry.ts';
 import type { Key } from '../arguments/keys.ts';
@@ -10,7 +10,7 @@ import type { KeyspaceView } from '../arguments/keyspace-view.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import { MAX_BATCH_ITEMS, readInBatches } from '../requests/batched-reads.ts';
 import type { Call } from '../requests/call.ts';
-import { unexpectedResponse, unwrapReadResponse } from '../requests/responses.ts';
+import { unexpectedResponse } from '../requests/responses.ts';
 
 /** Options of `history`. */
 export interface HistoryOptions extends CallOptions {
@@ -79,13 +79,13 @@ export async function readHistory<Out>(
   for (;;) {
     const page = Math.min(MAX_BATCH_ITEMS, limit - versions.length);
     const query = { type: 'keyHistory', key: stored, maxRevision, limit: page } as const;
-    const { result } = unwrapReadResponse('keyHistory', await call.read(query));
+    const result = await call.query(query);
     const read = (revisions: readonly number[]) => readVersions(call, view, stored, revisions);
     try {
       versions.push(...(await Array.fromAsync(readInBatches(result.revisions, read))));
     } catch (error) {
       // A compaction came between the two requests, so the node must list the revisions again.
-      if (QuorateError.is(error) && error.code === 'COMPACTED') continue;
+      if (hasCode(error, 'COMPACTED')) continue;
       throw error;
     }
     const { more, compactRevision } = result;
@@ -103,8 +103,7 @@ async function readVersions<Out>(
 ): Promise<readonly KeyVersion<Out>[]> {
   const read = { type: 'get', keys: [key] } as const;
   const steps = revisions.map((revision) => ({ type: 'historical', revision, read }) as const);
-  const response = await call.read({ type: 'txn', when: [], do: steps, otherwise: [] });
-  const { results } = unwrapReadResponse('txn', response).result;
+  const { results } = await call.query({ type: 'txn', when: [], do: steps, otherwise: [] });
   return revisions.map((revision, index) => {
     const step = results[index];
     if (step?.type !== 'historical' || step.result.type !== 'get') throw unexpectedResponse('get');

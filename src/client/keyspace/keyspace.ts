@@ -1,6 +1,6 @@
 import { checkArgumentCount } from '../../input/extra-arguments.ts';
 import { MAX_KEYS_PER_READ } from '../../wire/defaults.ts';
-import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
+import { hasCode, invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import type { Fence, Operation } from '../../wire/messages/client-protocol.ts';
 import { REVISION_BOUNDS } from '../../wire/operations/revision-bounds.ts';
 import { isReadOnly } from '../../wire/operations/txn-check.ts';
@@ -45,7 +45,6 @@ import type {
 import type { Range } from '../arguments/ranges.ts';
 import type { DecodedValue, Value } from '../arguments/values.ts';
 import type { ResponseMessage } from '../engine/state/request.ts';
-import { alreadyAbortedError } from '../engine/state/request-errors.ts';
 import type { Call } from '../requests/call.ts';
 import {
   pageFromResponse,
@@ -54,6 +53,7 @@ import {
 } from '../requests/read-queries-and-pages.ts';
 import {
   asReadResponse,
+  checkNotAborted,
   type DeleteResult,
   type EntryWithMetadata,
   type IncrementResult,
@@ -215,7 +215,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
       await withFenceErrorContext(fields.fence, written.then(this.#toPutResult));
       return true;
     } catch (error) {
-      if (QuorateError.is(error) && error.code === 'CONFLICT') return false;
+      if (hasCode(error, 'CONFLICT')) return false;
       throw error;
     }
   }
@@ -579,7 +579,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     const maxAttempts = checkInteger('maxAttempts', options.maxAttempts ?? MAX_ATTEMPTS, 1);
     // Validate `fence` before running the function, so that an invalid option fails immediately.
     const checked = toFenceField(options, this.#view);
-    if (options.signal?.aborted === true) throw alreadyAbortedError(options.signal);
+    checkNotAborted(options.signal);
     const call = this.#parent.begin(options);
     const { base, driver } = call;
     const turn = new TransactionTurn(base);

@@ -1,5 +1,5 @@
 /** Writes an earlier version of a key again. */
-import { QuorateError } from '../../wire/errors.ts';
+import { hasCode } from '../../wire/errors.ts';
 import { conditionError } from '../../wire/messages/failure-to-error.ts';
 import { checkInteger } from '../arguments/checked-options.ts';
 import type { Entry } from '../arguments/entry.ts';
@@ -64,7 +64,7 @@ async function readAt(keys: RawKeys, key: Key, atRevision: number): Promise<Entr
   try {
     return await keys.get(key, { atRevision });
   } catch (error) {
-    if (!QuorateError.is(error) || error.code !== 'COMPACTED') throw error;
+    if (!hasCode(error, 'COMPACTED')) throw error;
     // The version that the key had at the compaction is still known, and `history` lists it with its old
     // revision.
     const { versions } = await keys.history(key, { maxRevision: atRevision, limit: 1 });

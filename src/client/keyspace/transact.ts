@@ -9,7 +9,7 @@
  */
 import { sumBy } from '../../base/sum.ts';
 import { isBytes } from '../../wire/bytes/is-bytes.ts';
-import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
+import { hasCode, invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import type { Compare, KeyRange, KvRecord, ScanQuery } from '../../wire/messages/client-protocol.ts';
 import { fromApplication } from '../arguments/caller-stack.ts';
 import {
@@ -24,7 +24,6 @@ import {
 import type { CronSpec } from '../arguments/cron.ts';
 import type { DeleteRange } from '../arguments/delete-ranges.ts';
 import type { Entry } from '../arguments/entry.ts';
-import { visibleSubranges } from '../arguments/internal-keys.ts';
 import {
   type Completable,
   type CompletionTarget,
@@ -330,7 +329,7 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
     const missing = [...new Set(texts.filter((_, index) => writes[index] === undefined))];
     const found = new Map<string, Entry<Out> | undefined>();
     if (missing.length > 0) {
-      const records = await this.#attempt.read(missing.map((text) => keyBytes(text, undefined)));
+      const records = await this.#attempt.read(missing.map((text) => keyBytes(text)));
       missing.forEach((text, index) => {
         found.set(text, this.#view.entryOrNone(records[index]));
         this.#attempt.reads.set(text, records[index]?.modRevision ?? 0);
@@ -357,9 +356,9 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
   async *scan(range: Range, options: PageOptions = {}): AsyncIterable<Entry<Out>> {
     this.#attempt.checkOpen();
     const { limit, reverse } = checkScanOptions(options);
-    const parts = this.#visibleParts(range).flatMap(
-      (part) => this.#view.after(part, options.after, reverse) ?? [],
-    );
+    const parts = this.#view
+      .partsOfRange(range)
+      .flatMap((part) => this.#view.after(part, options.after, reverse) ?? []);
     let remaining = limit === 0 ? Infinity : limit;
     const terms = { reverse, remaining: () => remaining };
     const { writes, ranges } = this.#attempt;
@@ -401,12 +400,8 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
    */
   async count(range: Range): Promise<number> {
     this.#attempt.checkOpen();
-    const counts = this.#visibleParts(range).map((part) => this.#attempt.count(part));
+    const counts = this.#view.partsOfRange(range).map((part) => this.#attempt.count(part));
     return sumBy(await Promise.all(counts), (count) => count);
-  }
-
-  #visibleParts(range: Range): readonly KeyRange[] {
-    return visibleSubranges(this.#view.range(range), this.#view.hiddenIn(range));
   }
 
   /**
@@ -488,7 +483,7 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
     const { lease, ttlMs } = toLifetimeFields(write.options);
     const unwritten = { createRevision: 0, modRevision: 0, version: 0 };
     const record = {
-      key: keyBytes(key, undefined),
+      key: keyBytes(key),
       value: write.value,
       ...unwritten,
       ...(typeof ttlMs === 'number' && { remainingMs: ttlMs }),
@@ -578,7 +573,7 @@ class Attempt {
     try {
       return await read(this.revision);
     } catch (error) {
-      if (QuorateError.is(error) && error.code === 'COMPACTED') this.#isCompacted = true;
+      if (hasCode(error, 'COMPACTED')) this.#isCompacted = true;
       throw error;
     }
   }
@@ -617,7 +612,7 @@ class Attempt {
     const ofKeys = Array.from(
       this.reads,
       ([key, number]): Compare => ({
-        target: { start: keyBytes(key, undefined), end: null },
+        target: { start: keyBytes(key), end: null },
         operator: '=',
         operand: { type: 'modRevision', number },
       }),

@@ -257,5 +257,5 @@ export class TransactionTurn {
 }
 
 function keysIn(ranges: readonly KeyRange[], keys: Iterable<string>): string[] {
-  return [...keys].filter((key) => isInAnyRange(keyBytes(key, undefined), ranges));
+  return [...keys].filter((key) => isInAnyRange(keyBytes(key), ranges));
 }

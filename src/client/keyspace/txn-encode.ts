@@ -3,6 +3,7 @@
  * ignored.
  */
 
+import { isObject } from '../../base/is-object.ts';
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import type {
   Compare,
@@ -32,7 +33,6 @@ import {
   toTtlField,
 } from '../arguments/checked-options.ts';
 import { toFenceField } from '../arguments/fence.ts';
-import { visibleSubranges } from '../arguments/internal-keys.ts';
 import { pushTargetOf, toPush } from '../arguments/job-options.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
 import { queryAtRevision } from '../requests/read-queries-and-pages.ts';
@@ -193,11 +193,11 @@ function toReadStep(
   view: KeyspaceView<never, unknown>,
 ): WireStep {
   if ('count' in step) {
-    return splitStep(visibleSubranges(view.range(step.count), view.hiddenIn(step.count)), countQuery);
+    return splitStep(view.partsOfRange(step.count), countQuery);
   }
   const atRevision = checkAtRevision(step.atRevision);
   if ('scan' in step) {
-    const parts = visibleSubranges(view.range(step.scan), view.hiddenIn(step.scan));
+    const parts = view.partsOfRange(step.scan);
     const { filter, ...terms } = checkScanOptions(step);
     return splitStep<WireStep>(terms.reverse ? parts.toReversed() : parts, (range) =>
       queryAtRevision(atRevision, { type: 'scan', range, ...terms, countOnly: false }, filter),
@@ -208,7 +208,7 @@ function toReadStep(
 }
 
 function checkStepFields(step: TxnStep<unknown>): void {
-  if (typeof step !== 'object' || step === null) {
+  if (!isObject(step)) {
     throw invalidArgumentError('a transaction operation must be an object');
   }
   const [verb, ...more] = Object.keys(STEP_FIELDS).filter((each) => each in step);

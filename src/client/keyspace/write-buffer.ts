@@ -42,13 +42,13 @@ export class WriteBuffer {
 
   /** Returns the last write that affects a key, which may be the deletion of a range. */
   get(key: string): BufferedWrite | undefined {
-    const isDeleted = this.#deleted.length > 0 && this.isInDeletedRange(keyBytes(key, undefined));
+    const isDeleted = this.#deleted.length > 0 && this.isInDeletedRange(keyBytes(key));
     return this.byKey.get(key) ?? (isDeleted ? { type: 'delete' } : undefined);
   }
 
   /** Returns the writes of single keys in a range, or all of them. */
   list(range?: KeyRange): readonly KeyWrite[] {
-    const all = Array.from(this.byKey, ([key, write]) => ({ key: keyBytes(key, undefined), write }));
+    const all = Array.from(this.byKey, ([key, write]) => ({ key: keyBytes(key), write }));
     return range === undefined ? all : all.filter(({ key }) => isInRange(key, range));
   }
 

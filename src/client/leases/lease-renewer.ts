@@ -1,12 +1,13 @@
 /** Keeps the leases that the SDK renews: those of `db.lease`, locks, workers and registrations. */
 
-import { QuorateError } from '../../wire/errors.ts';
+import { hasCode, QuorateError } from '../../wire/errors.ts';
 import { checkDuration } from '../arguments/checked-options.ts';
 import type { GrantOptions } from '../arguments/options.ts';
 import { random62Bits } from '../engine/rules/random-bits.ts';
 import { writePayload } from '../engine/rules/request-payload.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
 import { CLEANUP_TIMEOUT_MS } from '../engine/rules/timeouts-and-limits.ts';
+import { clientClosedError } from '../engine/state/request-errors.ts';
 import type { Call } from '../requests/call.ts';
 import type { EngineDriver } from '../requests/driver.ts';
 import { parseWriteId, resolveWrite } from '../requests/resolve-write.ts';
@@ -104,7 +105,7 @@ export class LeaseRenewer {
 
   /** Grants a lease and renews it until it is revoked. */
   async grant(call: Call, options: GrantOptions): Promise<Lease> {
-    if (this.#ended !== null) throw closedError();
+    if (this.#ended !== null) throw clientClosedError();
     return await this.#trackPending(this.#grantRetryingIfExpired(call, options));
   }
 
@@ -120,11 +121,11 @@ export class LeaseRenewer {
     first: FirstWrite<Result>,
   ): Promise<LeaseWithWrite<Result>> {
     for (;;) {
-      if (this.#ended !== null) throw closedError();
+      if (this.#ended !== null) throw clientClosedError();
       try {
         return await this.#trackPending(this.#grantOnceWith(call, checkDuration('ttlMs', ttlMs, 1), first));
       } catch (error) {
-        if (!QuorateError.is(error) || error.code !== 'LEASE_EXISTS') throw error;
+        if (!hasCode(error, 'LEASE_EXISTS')) throw error;
       }
     }
   }
@@ -182,7 +183,7 @@ export class LeaseRenewer {
   async #throwIfClosing(lease: Lease): Promise<void> {
     if (this.#ended === null) return;
     await revokeOnClose(lease);
-    throw closedError();
+    throw clientClosedError();
   }
 
   /** Awaits `work` and tracks it meanwhile, so that a closing client (`revokeAll`) waits for it. */
@@ -340,9 +341,5 @@ function mayBeResolved(error: unknown): error is QuorateError {
 }
 
 async function revokeOnClose(lease: Lease): Promise<void> {
-  await lease.end(CLEANUP_TIMEOUT_MS, closedError());
-}
-
-function closedError(): QuorateError {
-  return new QuorateError('CLOSED', 'the client was closed');
+  await lease.end(CLEANUP_TIMEOUT_MS, clientClosedError());
 }

@@ -1,6 +1,6 @@
 import { MAX_TIMER_MS } from '../../base/clock.ts';
 import { DEFAULT_TIMEOUT_MS } from '../../wire/defaults.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { hasCode, QuorateError } from '../../wire/errors.ts';
 import { CALL_OPTIONS } from '../arguments/checked-options.ts';
 import { defineMethods } from '../arguments/methods.ts';
 import type { CallOptions } from '../arguments/options.ts';
@@ -263,7 +263,7 @@ export class Lease implements AsyncDisposable {
 }
 
 export function isLeaseGone(error: unknown): boolean {
-  return QuorateError.is(error) && error.code === 'LEASE_NOT_FOUND';
+  return hasCode(error, 'LEASE_NOT_FOUND');
 }
 
 function notRenewedError(id: bigint, cause: QuorateError | null): QuorateError {

@@ -16,7 +16,7 @@ import { keyText } from '../arguments/keys.ts';
 import { defineMethods } from '../arguments/methods.ts';
 import type { CallOptions, GrantOptions } from '../arguments/options.ts';
 import type { Call } from '../requests/call.ts';
-import { checkNotAborted, unwrapReadResponse, unwrapWriteResponse } from '../requests/responses.ts';
+import { checkNotAborted, unwrapWriteResponse } from '../requests/responses.ts';
 
 /** A lease that the SDK does not renew. It can be passed as the `lease` option of a put. */
 export interface GrantedLease {
@@ -57,8 +57,6 @@ export interface LeaseLimit {
   readonly leaseCount: number;
 }
 
-const NO_OPTIONS = {};
-
 /** Manages leases by ID, as `db.leases`. Use it to inspect leases, or to renew them yourself. */
 export class Leases {
   readonly #parent: Call;
@@ -92,8 +90,8 @@ export class Leases {
     // In the operation, 0 means that the cluster chooses the id.
     const id = options.id === undefined ? 0n : checkLeaseId('id', options.id);
     const ttlMs = checkDuration('ttlMs', options.ttlMs, 1);
-    const response = await this.#parent.with(options).write({ type: 'leaseGrant', id, ttlMs });
-    return withBigintJson({ id: unwrapWriteResponse('leaseGrant', response).lease, ttlMs });
+    const response = await this.#parent.with(options).execute({ type: 'leaseGrant', id, ttlMs });
+    return withBigintJson({ id: response.lease, ttlMs });
   }
 
   /**
@@ -104,7 +102,7 @@ export class Leases {
    * @returns The TTL in milliseconds.
    * @throws `LEASE_NOT_FOUND` if the lease has expired or was revoked.
    */
-  async renew(lease: bigint, options: CallOptions = NO_OPTIONS): Promise<number> {
+  async renew(lease: bigint, options: CallOptions = {}): Promise<number> {
     const operation: Operation = { type: 'leaseRenew', ids: [checkInt64('a lease', lease)] };
     const work = { kind: 'repeat', operation: encodeOperation(operation) } as const;
     const response = await this.#parent.with(options).send(work);
@@ -121,12 +119,12 @@ export class Leases {
    * @returns The number of deleted keys.
    * @throws `LEASE_NOT_FOUND` if the lease has expired or was revoked.
    */
-  async revoke(lease: bigint, options: CallOptions = NO_OPTIONS): Promise<number> {
-    const response = await this.#parent.with(options).write({
+  async revoke(lease: bigint, options: CallOptions = {}): Promise<number> {
+    const response = await this.#parent.with(options).execute({
       type: 'leaseRevoke',
       id: checkInt64('a lease', lease),
     });
-    return unwrapWriteResponse('leaseRevoke', response).deleted;
+    return response.deleted;
   }
 
   /**
@@ -137,9 +135,9 @@ export class Leases {
    * @param options - The timeout and abort signal.
    * @returns The lease, or `undefined` if it does not exist.
    */
-  async get(lease: bigint, options: CallOptions = NO_OPTIONS): Promise<LeaseDetails | undefined> {
+  async get(lease: bigint, options: CallOptions = {}): Promise<LeaseDetails | undefined> {
     const query = { type: 'leaseInspect', id: checkInt64('a lease', lease), after: null } as const;
-    const { result } = unwrapReadResponse('leaseInspect', await this.#parent.with(options).read(query));
+    const result = await this.#parent.with(options).query(query);
     return result.lease === null
       ? undefined
       : withBigintJson({ ...result.lease, keys: (result.keys ?? []).map(keyText) });
@@ -150,9 +148,8 @@ export class Leases {
    *
    * @param options - The timeout and abort signal.
    */
-  async limit(options: CallOptions = NO_OPTIONS): Promise<LeaseLimit> {
-    const response = await this.#parent.with(options).read({ type: 'leaseLimit' });
-    const { maxLeases, leaseCount } = unwrapReadResponse('leaseLimit', response).result;
+  async limit(options: CallOptions = {}): Promise<LeaseLimit> {
+    const { maxLeases, leaseCount } = await this.#parent.with(options).query({ type: 'leaseLimit' });
     return { maxLeases, leaseCount };
   }
 
@@ -163,12 +160,12 @@ export class Leases {
    * @param maxLeases - The new limit, from 1 to 1,000,000.
    * @param options - The timeout and abort signal.
    */
-  async setLimit(maxLeases: number, options: CallOptions = NO_OPTIONS): Promise<void> {
+  async setLimit(maxLeases: number, options: CallOptions = {}): Promise<void> {
     const operation: Operation = {
       type: 'leaseLimitSet',
       maxLeases: checkInteger('the limit', maxLeases, 1),
     };
-    unwrapWriteResponse('leaseLimitSet', await this.#parent.with(options).write(operation));
+    await this.#parent.with(options).execute(operation);
   }
 
   /**
@@ -176,14 +173,12 @@ export class Leases {
    *
    * @param options - The timeout and abort signal.
    */
-  async *list(options: CallOptions = NO_OPTIONS): AsyncGenerator<LeaseState, void, undefined> {
+  async *list(options: CallOptions = {}): AsyncGenerator<LeaseState, void, undefined> {
     let after: bigint | null = null;
     for (;;) {
-      const response = await this.#parent.with(options).read({ type: 'leaseList', after, limit: 0 });
-      const { leases, more }: { leases: readonly LeaseInfo[]; more: boolean } = unwrapReadResponse(
-        'leaseList',
-        response,
-      ).result;
+      const { leases, more }: { leases: readonly LeaseInfo[]; more: boolean } = await this.#parent
+        .with(options)
+        .query({ type: 'leaseList', after, limit: 0 });
       for (const lease of leases) {
         checkNotAborted(options.signal);
         yield withBigintJson(lease);

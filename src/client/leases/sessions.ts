@@ -8,7 +8,7 @@ import { CALL_OPTIONS, checkInt64 } from '../arguments/checked-options.ts';
 import { defineMethods } from '../arguments/methods.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import type { Call } from '../requests/call.ts';
-import { checkNotAborted, unwrapReadResponse, unwrapWriteResponse } from '../requests/responses.ts';
+import { checkNotAborted, unwrapWriteResponse } from '../requests/responses.ts';
 
 /** The state of a session when the cluster responded. */
 export interface SessionState {
@@ -28,8 +28,6 @@ export interface SessionState {
   /** The total size of the stored responses, in bytes. */
   readonly responseBytes: number;
 }
-
-const NO_OPTIONS = {};
 
 /**
  * Lists and closes client sessions, as `db.sessions`. The cluster uses sessions to deduplicate retried
@@ -55,14 +53,12 @@ export class Sessions {
    *
    * @param options - The timeout and abort signal.
    */
-  async *list(options: CallOptions = NO_OPTIONS): AsyncGenerator<SessionState, void, undefined> {
+  async *list(options: CallOptions = {}): AsyncGenerator<SessionState, void, undefined> {
     let after: bigint | null = null;
     for (;;) {
-      const response = await this.#root.with(options).read({ type: 'sessionList', after, limit: 0 });
-      const { sessions, more }: { sessions: readonly SessionInfo[]; more: boolean } = unwrapReadResponse(
-        'sessionList',
-        response,
-      ).result;
+      const { sessions, more }: { sessions: readonly SessionInfo[]; more: boolean } = await this.#root
+        .with(options)
+        .query({ type: 'sessionList', after, limit: 0 });
       for (const session of sessions) {
         checkNotAborted(options.signal);
         yield withBigintJson(session);
@@ -82,7 +78,7 @@ export class Sessions {
    *   also mean that the first attempt closed the session.
    * @throws `SESSION_NOT_OWNED` if another principal opened the session.
    */
-  async close(session: bigint, options: CallOptions = NO_OPTIONS): Promise<boolean> {
+  async close(session: bigint, options: CallOptions = {}): Promise<boolean> {
     const operation = encodeOperation({ type: 'sessionClose', id: checkInt64('a session', session) });
     const response = await this.#root.with(options).send({ kind: 'repeat', operation });
     return unwrapWriteResponse('sessionClose', response).closed;

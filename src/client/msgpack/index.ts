@@ -2,11 +2,13 @@
  * `quorate-kv/msgpack`: a MessagePack codec for values. It is a separate entry point because few applications
  * need it.
  */
+
 import { Packr } from 'msgpackr/pack';
 import { Unpackr } from 'msgpackr/unpack-no-eval';
 
 import { checkArgumentCount } from '../../input/extra-arguments.ts';
 import { encoder } from '../../wire/bytes/text-coders.ts';
+import { invalidArgumentError } from '../../wire/errors.ts';
 import { type Codec, withSchema } from '../arguments/codec.ts';
 import { checkEncodable } from '../arguments/plain-data.ts';
 import type { StandardSchema } from '../arguments/schema.ts';
@@ -19,7 +21,10 @@ const MAX_DEPTH = 1_000;
 const FORMAT = {
   name: 'MessagePack',
   reservedKey: '__proto__',
-  maxDepth: MAX_DEPTH,
+  checkDepth: (depth: number): void => {
+    if (depth < MAX_DEPTH) return;
+    throw invalidArgumentError(`MessagePack cannot represent more than ${MAX_DEPTH} levels of nesting`);
+  },
   lostText,
   extensionFields,
 };

@@ -2,6 +2,7 @@
  * Converts values to the classes of this JavaScript realm. msgpackr recognizes classes with `instanceof`, so
  * without this it would silently store a Set from another realm as `{}`, and a Date as a string.
  */
+import { isObject } from '../../base/is-object.ts';
 import { isErrorLike } from '../../base/thrown.ts';
 import { applyToJson, tagOf } from '../arguments/plain-data.ts';
 
@@ -49,7 +50,7 @@ export function asBuffer(bytes: Uint8Array): Uint8Array {
 
 /** Returns `value` with all its parts in this realm. It does not change `value`. */
 export function toCurrentRealm(value: unknown): unknown {
-  if (typeof value !== 'object' || value === null) return value;
+  if (!isObject(value)) return value;
   if (ArrayBuffer.isView(value)) return convertView(value);
   if (isA(value, 'Date')) return new OwnDate(value.getTime());
   // As in msgpackr, `toJSON` comes before the class.

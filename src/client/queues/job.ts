@@ -218,7 +218,7 @@ export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposab
     const { view } = this.#context;
     this.#completion ??= {
       view,
-      key: keyBytes(this.entry.key, undefined),
+      key: keyBytes(this.entry.key),
       fence: toFence(this, view),
       title: claim.title,
       checkUnfinished: () => {

@@ -32,7 +32,6 @@ export async function readLastRuns(
 ): Promise<readonly (LastRun | undefined)[]> {
   const store = queue.context.store(call);
   const recordKeys = names.map((name) => queue.key('lastJob', name));
-  if (names.length === 0) return [];
   const ids = (await store.getMany(recordKeys)).map((entry) => parseLastJob(entry?.text() ?? '').job);
   const stateKeys = ids.flatMap((id) => (id ? STATE_DIRECTORIES.map((dir) => queue.key(dir, id)) : []));
   if (stateKeys.length === 0) return [];

@@ -1,4 +1,4 @@
-import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
+import { hasCode, invalidArgumentError } from '../../wire/errors.ts';
 import { JOB_STATUSES, type JobStatus } from '../../wire/keys/queue-keys.ts';
 import {
   CALL_OPTIONS,
@@ -24,9 +24,9 @@ import { defineMethods, NOT_IN_TRANSACT } from '../arguments/methods.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import type { DecodedValue, Value } from '../arguments/values.ts';
 import type { CoordinationContext, LockOptions } from '../coordination/lock-handle.ts';
-import { addErrorContext, namedCall } from '../coordination/named-errors.ts';
+import { namedCall, nameThrown } from '../coordination/named-errors.ts';
 import { startWait } from '../coordination/waiter.ts';
-import { alreadyAbortedError } from '../engine/state/request-errors.ts';
+import { alreadyAbortedError, clientClosedError } from '../engine/state/request-errors.ts';
 import { SCHEDULE_TARGET, type ScheduleTarget } from '../keyspace/schedule-changes.ts';
 import type { Call } from '../requests/call.ts';
 import { type PushResult, toPushResult, unwrapWriteResponse } from '../requests/responses.ts';
@@ -238,7 +238,7 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
     try {
       yield* this.#schedules.list(this.#root.with(options));
     } catch (error) {
-      throw QuorateError.is(error) ? addErrorContext(this.#store.prefix, error) : error;
+      throw nameThrown(this.#store.prefix, error);
     }
   }
 
@@ -306,11 +306,11 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
       if (job !== undefined) return job;
       if (signal?.aborted === true) throw alreadyAbortedError(signal);
       await running;
-      throw new QuorateError('CLOSED', 'the client was closed');
+      throw clientClosedError();
     } catch (error) {
       worker.stop();
       await waitAtMost(call.driver, outcome);
-      throw QuorateError.is(error) && error.code === 'TIMEOUT' ? (worker.outage ?? error) : error;
+      throw hasCode(error, 'TIMEOUT') ? (worker.outage ?? error) : error;
     }
   }
 
@@ -346,7 +346,7 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
     try {
       yield* this.#store.list(status, toStoredJobId(after), this.#root.with(options));
     } catch (error) {
-      throw QuorateError.is(error) ? addErrorContext(this.#store.prefix, error) : error;
+      throw nameThrown(this.#store.prefix, error);
     }
   }
 
@@ -475,7 +475,7 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
     return await this.#named(
       method,
       options,
-      async (call) => unwrapWriteResponse('queuePause', await call.write(operation)).wasPaused !== isPaused,
+      async (call) => (await call.execute(operation)).wasPaused !== isPaused,
     );
   }
 
@@ -494,5 +494,5 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
 
 /** Like the other calls that wait, `take` does not outlast the limit on leases. */
 function throwLeaseLimit(error: unknown): void {
-  if (QuorateError.is(error) && error.code === 'TOO_MANY_LEASES') throw error;
+  if (hasCode(error, 'TOO_MANY_LEASES')) throw error;
 }

@@ -1,5 +1,6 @@
 /** Turns what a handler has thrown into the texts that are stored with its job, or into a warning. */
 
+import { isObject } from '../../base/is-object.ts';
 import { isErrorLike } from '../../base/thrown.ts';
 import { encoder } from '../../wire/bytes/text-coders.ts';
 import { type JobFailure, MAX_TEXT_LENGTHS } from '../../wire/keys/queue-keys.ts';
@@ -52,7 +53,7 @@ function cut(text: string, maxBytes: number): string {
 }
 
 function describe(thrown: unknown): string {
-  if (typeof thrown !== 'object' || thrown === null) return String(thrown);
+  if (!isObject(thrown)) return String(thrown);
   const message = 'message' in thrown ? describe(thrown.message ?? '') : '';
   const inner: readonly unknown[] = 'errors' in thrown && Array.isArray(thrown.errors) ? thrown.errors : [];
   const parts = [message, inner.slice(0, MAX_INNER_ERRORS).map(describe).join('; ')].filter(

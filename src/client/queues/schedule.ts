@@ -109,12 +109,15 @@ export function toScheduleInfo(
   wallMs: number,
 ): ScheduleInfo {
   const { cron, timezone, occurrenceMs } = record;
-  const info = { name, cron, timezone };
-  if (pending === undefined) {
-    return { ...info, status: 'missing', jobId: undefined, dueAt: undefined, nextRunAt: undefined, lastRun };
-  }
-  const { status, state, lateMs } = pending;
-  const nextRunMs = Math.abs(lateMs) > DRIFT_TOLERANCE_MS ? wallMs + (state.remainingMs ?? 0) : occurrenceMs;
-  const jobId = jobIdFromKey(state.key);
-  return { ...info, status, jobId, dueAt: new Date(occurrenceMs), nextRunAt: new Date(nextRunMs), lastRun };
+  const isOff = pending !== undefined && Math.abs(pending.lateMs) > DRIFT_TOLERANCE_MS;
+  return {
+    name,
+    cron,
+    timezone,
+    status: pending?.status ?? 'missing',
+    jobId: pending && jobIdFromKey(pending.state.key),
+    dueAt: pending && new Date(occurrenceMs),
+    nextRunAt: pending && new Date(isOff ? wallMs + (pending.state.remainingMs ?? 0) : occurrenceMs),
+    lastRun,
+  };
 }

@@ -24,7 +24,7 @@ import type { ScheduleChange } from '../keyspace/schedule-changes.ts';
 import { type AnyTxn, toTxn } from '../keyspace/txn-encode.ts';
 import type { TxnStep } from '../keyspace/txn-types.ts';
 import type { Call } from '../requests/call.ts';
-import { type PushResult, unwrapWriteResponse } from '../requests/responses.ts';
+import { type PushResult } from '../requests/responses.ts';
 import { readLastRuns } from './last-runs.ts';
 import {
   DRIFT_TOLERANCE_MS,
@@ -121,8 +121,8 @@ export class QueueSchedules {
     for (;;) {
       const txn = await prepare(call);
       if (txn.do.length === 0) return false;
-      const response = await call.write(txn);
-      if (unwrapWriteResponse('txn', response).succeeded) return true;
+      const response = await call.execute(txn);
+      if (response.succeeded) return true;
     }
   }
 
@@ -270,13 +270,11 @@ export class QueueSchedules {
   async #readPage(after: string, call: Call): Promise<readonly StoredSchedule[]> {
     const range = { prefix: this.#queue.key('schedule') };
     const options = { after: this.#queue.key('schedule', after), limit: PAGE_SCHEDULES };
-    const entries: Entry[] = [];
-    for await (const entry of this.#keys(call).scan(range, options)) entries.push(entry);
+    const entries = await Array.fromAsync(this.#keys(call).scan(range, options));
     return await this.#withPendingJobs(entries, call);
   }
 
   async #withPendingJobs(entries: readonly Entry[], call: Call): Promise<readonly StoredSchedule[]> {
-    if (entries.length === 0) return [];
     // Reading the clock first keeps a slow response from looking like a postponed job.
     const wallMs = this.#wallMs();
     const stateKeys = entries.flatMap(({ modRevision }) =>

@@ -3,7 +3,7 @@ import {
   type JobStatus,
   parseJobState,
   parseStoredJobId,
-  parseWorkerState,
+  parseWorkerLabel,
   type QueueDirectory,
   STATE_DIRECTORIES,
   statusOfDirectory,
@@ -18,7 +18,7 @@ import type { CoordinationContext } from '../coordination/lock-handle.ts';
 import { Keyspace } from '../keyspace/keyspace.ts';
 import { MAX_BATCH_ITEMS, readInBatches } from '../requests/batched-reads.ts';
 import type { Call } from '../requests/call.ts';
-import { checkNotAborted, unwrapReadResponse } from '../requests/responses.ts';
+import { checkNotAborted } from '../requests/responses.ts';
 import { type FoundJob, JobInfo } from './job.ts';
 
 /** The number of jobs with each status: `waiting`, `delayed`, `running` and `dead`. */
@@ -115,7 +115,6 @@ export class QueueStore<Out> {
   async #describe(jobs: readonly FoundJob<Out>[], call: Call): Promise<JobInfo<Out>[]> {
     const parsed = jobs.map((job) => ({ ...job, state: parseJobState(job.stateEntry.text()) }));
     const running = parsed.filter(({ status }) => status === 'running');
-    if (running.length === 0) return parsed.map((job) => new JobInfo(job));
     const leases = [...new Set(running.map(({ stateEntry }) => stateEntry.lease))];
     const workerKeys = leases.map((lease) => this.key('worker', workerIdOf(lease)));
     const hasStartTimes = running.some(({ state }) => state.startedAtMs !== undefined);
@@ -123,17 +122,14 @@ export class QueueStore<Out> {
       this.#keys(call).getMany(workerKeys),
       hasStartTimes ? this.#readClusterTimeMs(call) : undefined,
     ]);
-    const labels = new Map(
-      leases.map((lease, at) => [lease, parseWorkerState(workers[at]?.text() ?? '').who]),
-    );
+    const labels = new Map(leases.map((lease, at) => [lease, parseWorkerLabel(workers[at]?.text() ?? '')]));
     return parsed.map(
       (job) => new JobInfo({ ...job, label: labels.get(job.stateEntry.lease), clusterTimeMs }),
     );
   }
 
   async #readClusterTimeMs(call: Call): Promise<number> {
-    const response = await call.read({ type: 'clusterTime' });
-    return unwrapReadResponse('clusterTime', response).result.clusterTimeMs;
+    return (await call.query({ type: 'clusterTime' })).clusterTimeMs;
   }
 
   /** Yields one key for each job in these directories, in the order of the IDs. */

@@ -7,7 +7,7 @@ import { MAX_CLAIMS, MAX_TEXT_LENGTHS } from '../../wire/keys/queue-keys.ts';
 import { checkDuration, checkFunction, checkInteger, checkSignal } from '../arguments/checked-options.ts';
 import type { RetryOptions } from '../arguments/job-options.ts';
 import { DEFAULT_LOCK_TTL_MS, type LockOptions } from '../coordination/lock-handle.ts';
-import { addErrorContext } from '../coordination/named-errors.ts';
+import { addErrorContext, nameThrown } from '../coordination/named-errors.ts';
 import { Waiter } from '../coordination/waiter.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
 import { CLEANUP_TIMEOUT_MS } from '../engine/rules/timeouts-and-limits.ts';
@@ -232,7 +232,7 @@ export class QueueWorker<Out> {
 
   #reportRepair(error: unknown): void {
     if (this.isStopping || this.#driver.isClosed) return;
-    this.#report(QuorateError.is(error) ? addErrorContext(this.#store.prefix, error) : error);
+    this.#report(nameThrown(this.#store.prefix, error));
   }
 
   /** Sends a request until it has a response, and reports the errors that it outlasts. */

@@ -13,14 +13,19 @@
  */
 import { MAX_TIMER_MS } from '../../base/clock.ts';
 import { timeoutWithoutEffect } from '../../wire/errors.ts';
-import type { AnyQuery, Operation } from '../../wire/messages/client-protocol.ts';
+import type { AnyQuery, Operation, OperationResponse } from '../../wire/messages/client-protocol.ts';
 import { checkReadOptions, checkSignal, checkTimeout } from '../arguments/checked-options.ts';
 import type { CallOptions, ReadOptions } from '../arguments/options.ts';
 import { type RequestPayload, writePayload } from '../engine/rules/request-payload.ts';
 import type { ResponseMessage } from '../engine/state/request.ts';
 import type { CancellableCall, EngineDriver, RequestLimits } from './driver.ts';
 import { RegisteredKeys } from './registered-keys.ts';
-import { asReadResponse } from './responses.ts';
+import {
+  asReadResponse,
+  type TypedReadResponse,
+  unwrapReadResponse,
+  unwrapWriteResponse,
+} from './responses.ts';
 import { waitAtMost } from './waits.ts';
 
 /** The smallest valid key: a single zero byte. */
@@ -150,6 +155,13 @@ export class Call implements CallFields {
     return this.isInternal ? send(operation) : this.registeredKeys.write(operation, send);
   }
 
+  /** Writes, and returns the operation's response. Throws if the state machine rejects the operation. */
+  async execute<Type extends Operation['type']>(
+    operation: Operation & { readonly type: Type },
+  ): Promise<Extract<OperationResponse, { type: Type }>> {
+    return unwrapWriteResponse<Type>(operation.type, await this.write(operation));
+  }
+
   /**
    * Sends a write that the client may reject when it is overloaded, such as a put
    * (wire/operations/write-priority.ts). `make` builds the operation, and is not called if the write is
@@ -161,6 +173,13 @@ export class Call implements CallFields {
 
   read(query: AnyQuery, options?: ReadOptions): Promise<ResponseMessage> {
     return this.send(toReadPayload(query, options));
+  }
+
+  /** Reads at the default level, and returns the result. Throws if the state machine rejects the query. */
+  async query<Type extends AnyQuery['type']>(
+    query: AnyQuery & { readonly type: Type },
+  ): Promise<TypedReadResponse<Type>['result']> {
+    return unwrapReadResponse<Type>(query.type, await this.read(query)).result;
   }
 
   startRead(query: AnyQuery, options: ReadOptions): CancellableCall {

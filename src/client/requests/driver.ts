@@ -33,8 +33,6 @@ import { rateLimitedWarnings } from './warnings.ts';
  */
 const READS_PER_SEND = 64;
 
-const NOTHING_TO_RELEASE = (): void => {};
-
 /** What limits one request. */
 export interface RequestLimits {
   readonly timeoutMs: number;
@@ -279,7 +277,7 @@ export class EngineDriver {
 
   /** Calls `run` when the signal aborts. The returned function unregisters the callback. */
   onAbort(signal: AbortSignal | undefined, run: (reason: unknown) => void): () => void {
-    return signal === undefined ? NOTHING_TO_RELEASE : this.#aborts.watch(signal, run);
+    return signal === undefined ? () => {} : this.#aborts.watch(signal, run);
   }
 
   /**

@@ -2,6 +2,7 @@
  * Turns a deletion or scan that leaves out internal keys into a transaction with one step for each part of
  * its range.
  */
+import { sumBy } from '../../base/sum.ts';
 import type { KeyRange, StepResult, TxnResponse } from '../../wire/messages/client-protocol.ts';
 import { unexpectedResponse } from './responses.ts';
 
@@ -28,7 +29,7 @@ export function mergeDeleteResults({
   revision,
 }: TxnResponse): Extract<StepResult, { type: 'delete' }> {
   const parts = results.filter((result) => result.type === 'delete');
-  const deleted = parts.reduce((sum, part) => sum + part.deleted, 0);
+  const deleted = sumBy(parts, (part) => part.deleted);
   return { type: 'delete', revision, deleted, previous: parts.flatMap(({ previous }) => previous) };
 }
 
@@ -45,7 +46,7 @@ export function mergeScanResults(
   const incomplete = all.findIndex(({ more }) => more);
   const pages = incomplete === -1 ? all : all.slice(0, incomplete + 1);
   const records = pages.flatMap((page) => page.records);
-  const count = pages.reduce((sum, page) => sum + page.count, 0);
+  const count = sumBy(pages, (page) => page.count);
   return {
     type: 'scan',
     records: records.slice(0, limit),

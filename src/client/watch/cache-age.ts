@@ -9,7 +9,7 @@
 import type { Call } from '../requests/call.ts';
 import type { ClockReading } from '../requests/platform.ts';
 
-export const DISTANT_PAST: ClockReading = [Number.NEGATIVE_INFINITY, Number.NEGATIVE_INFINITY];
+export const DISTANT_PAST: ClockReading = [-Infinity, -Infinity];
 
 interface RevisionProbe {
   readonly sentAt: ClockReading;

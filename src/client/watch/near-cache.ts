@@ -1,5 +1,5 @@
 import { checkArgumentCount } from '../../input/extra-arguments.ts';
-import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
+import { hasCode, invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import type { KeyRange } from '../../wire/messages/client-protocol.ts';
 import { CALL_OPTIONS, checkDuration, checkFunction, checkInteger } from '../arguments/checked-options.ts';
 import { Entry } from '../arguments/entry.ts';
@@ -14,6 +14,7 @@ import { defineCustomInspect } from '../arguments/print.ts';
 import type { Range } from '../arguments/ranges.ts';
 import type { DeepReadonly } from '../arguments/value-types.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
+import { clientClosedError } from '../engine/state/request-errors.ts';
 import type { WatchStatus } from '../engine/watch-tracker.ts';
 import type { Call } from '../requests/call.ts';
 import { checkNotAborted } from '../requests/responses.ts';
@@ -286,7 +287,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   async *changes(options: Pick<CallOptions, 'signal'> = {}): AsyncGenerator<number, void, undefined> {
     const { signal } = this.#root.with(options);
     for (let seen = this.#changedAt; ;) {
-      if (signal?.aborted === true || (QuorateError.is(this.#end) && this.#end.code === 'CLOSED')) return;
+      if (signal?.aborted === true || hasCode(this.#end, 'CLOSED')) return;
       if (seen !== this.#changedAt) {
         seen = this.#changedAt;
         yield seen;
@@ -349,7 +350,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
         // Closing a client deletes its leased keys. A loop over `changes` that this has woken can still read
         // the cache.
         await this.#root.driver.endOfTurn();
-        this.#closeWith(new QuorateError('CLOSED', 'the client was closed'));
+        this.#closeWith(clientClosedError());
       } catch (error) {
         await this.#closeOrWaitBeforeRetry(error);
       }
@@ -357,7 +358,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   }
 
   async #closeOrWaitBeforeRetry(error: unknown): Promise<void> {
-    if (QuorateError.is(error) && error.code === 'COMPACTED') return;
+    if (hasCode(error, 'COMPACTED')) return;
     // Close the cache if the error is permanent, or if the initial load failed (`db.cache` then rejects).
     if (!isTransient(error) || this.#entries === null) return this.#closeWith(error);
     await new Promise<void>((resolve) => {

@@ -1,4 +1,4 @@
-import { QuorateError } from '../../wire/errors.ts';
+import { hasCode } from '../../wire/errors.ts';
 import type { KeyRange } from '../../wire/messages/client-protocol.ts';
 import type { WireWatchEvent as WireEvent } from '../../wire/messages/watch-events.ts';
 import { checkReadOptions, checkScanOptions } from '../arguments/checked-options.ts';
@@ -256,7 +256,7 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
     } catch (error) {
       // Swallow the error if the application has closed the watch, or has closed the client while the watch
       // was open.
-      const isClosed = QuorateError.is(error) && error.code === 'CLOSED' && !this.#wasClientClosed;
+      const isClosed = hasCode(error, 'CLOSED') && !this.#wasClientClosed;
       if (!this.#closed.signal.aborted && !isClosed) throw error;
     } finally {
       this.close();

@@ -80,17 +80,6 @@ export class WireReader {
     return (type & 0xf0) === 0x90 || type === 0xdc || type === 0xdd;
   }
 
-  /**
-   * Returns the first element of the next list without consuming it; null if the next value is not a
-   * non-empty list.
-   */
-  peekFirstElement(): WireValue {
-    const { at, elements, depth } = this;
-    const first = this.enterList() > 0 ? this.read() : null;
-    this.rewind(at, elements, depth);
-    return first;
-  }
-
   /** If the next value is nil, consumes it and returns true. Otherwise consumes nothing and returns false. */
   skipNil(): boolean {
     if (this.#bytes[this.#at] !== 0xc0) return false;
@@ -260,4 +249,15 @@ export class WireReader {
     if (this.#at > this.#bytes.length) throw new InvalidFrameError(TRUNCATED);
     return at;
   }
+}
+
+/**
+ * Returns the first element of the next list without consuming it; null if the next value is not a non-empty
+ * list.
+ */
+export function peekFirstElement(from: WireReader): WireValue {
+  const { at, elements, depth } = from;
+  const first = from.enterList() > 0 ? from.read() : null;
+  from.rewind(at, elements, depth);
+  return first;
 }

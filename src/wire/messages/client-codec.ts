@@ -41,8 +41,8 @@ import type {
   WatchFilter,
 } from './client-protocol.ts';
 import {
+  anyQuery,
   count,
-  decodeReadTxn,
   errorCode,
   errorDetails,
   freeText,
@@ -50,7 +50,7 @@ import {
   name,
   outcome,
   queryResult,
-  queryShape,
+  queryToWire,
   response,
 } from './shared-shapes.ts';
 
@@ -128,16 +128,17 @@ function clientMessageShape(query: Shape<AnyQuery>): Shape<ClientMessage> {
   });
 }
 
-const clientMessageEncoder = clientMessageShape(
-  queryShape(() => {
+const clientMessageEncoder = clientMessageShape({
+  toWire: queryToWire,
+  read: () => {
     throw new SchemaMismatchError('this schema only encodes client messages');
-  }),
-);
+  },
+});
 /**
- * The schema for decoding client messages. Only nodes need it. The calls are marked as pure, so that a
+ * The schema for decoding client messages. Only nodes need it. The call is marked as pure, so that a
  * bundler can drop the operation decoders from a browser build.
  */
-const clientMessageDecoder = /* @__PURE__ */ clientMessageShape(/* @__PURE__ */ queryShape(decodeReadTxn));
+const clientMessageDecoder = /* @__PURE__ */ clientMessageShape(anyQuery);
 
 const serverMessage: Shape<ServerMessage> = unionByTypeShape<ServerMessage>({
   welcome: {

@@ -2,6 +2,7 @@
  * Encodes and decodes the messages between nodes. Each message type has one entry in the tables below, which
  * lists its fields in wire order.
  */
+
 import type { Principal } from '../../kv/contract/principal.ts';
 import type { Entry } from '../../raft/contract/entry.ts';
 import type { AppendRejected, AppendResponse, Message, NodeHealth } from '../../raft/contract/message.ts';
@@ -26,6 +27,7 @@ import {
   throwMismatch,
   unionByTypeShape,
 } from '../frames/shape.ts';
+import { peekFirstElement } from '../frames/wire-reader.ts';
 import { decodeEntries, encodeEntries } from '../log/entry-codec.ts';
 import type { EncodedRequest } from '../log/envelope.ts';
 import { isPrincipal } from '../names/principals.ts';
@@ -300,7 +302,7 @@ const forwardRejected = record<Omit<ForwardRejected, 'accepted'>>({
 const forwardResult: Shape<ForwardResult> = {
   toWire: (result) => (result.accepted ? accepted.toWire(result) : forwardRejected.toWire(result)),
   read: (from) =>
-    typeof from.peekFirstElement() === 'string'
+    typeof peekFirstElement(from) === 'string'
       ? { accepted: false, ...forwardRejected.read(from) }
       : { accepted: true, ...accepted.read(from) },
 };

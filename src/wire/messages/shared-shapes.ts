@@ -2,6 +2,7 @@
  * Wire schemas (`Shape`s) for queries, responses, errors and other values that the protocols' messages
  * contain.
  */
+
 import type {
   AnyQuery,
   AnyQueryResult,
@@ -45,6 +46,8 @@ import {
   throwMismatch,
   unionByTypeShape,
 } from '../frames/shape.ts';
+import { peekFirstElement } from '../frames/wire-reader.ts';
+import { type WireValue } from '../frames/wire-value.ts';
 import { isPrincipal } from '../names/principals.ts';
 import { decodeOperation, encodeOperation } from '../operations/operation-codec.ts';
 import { isReadOnly } from '../operations/txn-check.ts';
@@ -159,7 +162,7 @@ const getOrScan = unionByTypeShape<GetQuery | ScanQuery>({ get, scan });
 const historical = { tag: 3, fields: { revision: count, read: getOrScan, filter } };
 
 /** Decodes a transaction that only reads. */
-export function decodeReadTxn(encoded: Uint8Array): ReadTxn {
+function decodeReadTxn(encoded: Uint8Array): ReadTxn {
   const decoded = decodeOperation(encoded, NO_SIZE_LIMITS);
   if (!decoded.ok) {
     throw new SchemaMismatchError(decoded.message, {
@@ -246,24 +249,26 @@ const nonTxnQuery = unionByTypeShape<Exclude<AnyQuery, ReadTxn>>({
 });
 
 /**
- * Returns the schema of a query. A read-only transaction is sent as a byte string in the same binary format
- * as a write transaction, and `readTxn` decodes it. This way one codec serves both kinds of transaction.
- * Also, nested transactions do not count toward the frame's limit on MessagePack nesting.
+ * Encodes a query. A read-only transaction is sent as a byte string in the same binary format as a write
+ * transaction. This way one codec serves both kinds of transaction. Also, nested transactions do not count
+ * toward the frame's limit on MessagePack nesting.
  */
-export function queryShape(readTxn: (encoded: Uint8Array) => ReadTxn): Shape<AnyQuery> {
-  return {
-    toWire: (value) =>
-      value.type === 'txn' ? [TAG_TXN, bytes.toWire(encodeOperation(value))] : nonTxnQuery.toWire(value),
-    read: (from) => {
-      if (from.peekFirstElement() !== TAG_TXN) return nonTxnQuery.read(from);
-      if (from.enterList() !== 2) throw new SchemaMismatchError('expected a tuple of 2');
-      from.read();
-      const txn = readTxn(bytes.read(from));
-      from.leaveList();
-      return txn;
-    },
-  };
+export function queryToWire(query: AnyQuery): WireValue {
+  return query.type === 'txn' ? [TAG_TXN, bytes.toWire(encodeOperation(query))] : nonTxnQuery.toWire(query);
 }
+
+/** The schema of a query. Only nodes read queries, so a browser build drops it and the operation decoders. */
+export const anyQuery: Shape<AnyQuery> = {
+  toWire: queryToWire,
+  read: (from) => {
+    if (peekFirstElement(from) !== TAG_TXN) return nonTxnQuery.read(from);
+    if (from.enterList() !== 2) throw new SchemaMismatchError('expected a tuple of 2');
+    from.read();
+    const txn = decodeReadTxn(bytes.read(from));
+    from.leaveList();
+    return txn;
+  },
+};
 
 const stepFailures = {
   CONFLICT: { tag: 1, fields: { current: nullable(kvRecord) } },

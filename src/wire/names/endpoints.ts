@@ -1,6 +1,6 @@
 import { findMisleadingText } from '../../base/misleading-text.ts';
 import { DEFAULT_CLIENT_PORT } from '../defaults.ts';
-import { errorWithHint, type QuorateError } from '../errors.ts';
+import { invalidArgumentError, type QuorateError } from '../errors.ts';
 
 export interface Endpoint {
   readonly host: string;
@@ -46,7 +46,7 @@ export function credentialsFromUrl(url: string): string | undefined {
   try {
     return login === undefined ? undefined : decodeURIComponent(login);
   } catch {
-    throw invalidArgumentError('invalid escape in URL credentials; encode % as %25');
+    throw invalidUrlError('invalid escape in URL credentials; encode % as %25');
   }
 }
 
@@ -63,15 +63,15 @@ export function parseEndpoints(url: string): readonly Endpoint[] {
   const list = url.trimEnd().slice(scheme?.length, allowsDiscovery(url) ? undefined : -NO_DISCOVERY.length);
   const [other] = /^[a-z]+:\/\//u.exec(list) ?? [];
   if (other !== undefined) {
-    throw invalidArgumentError(`unsupported URL scheme ${other}; use ${SCHEME}, or ${SECURE_SCHEME} for TLS`);
+    throw invalidUrlError(`unsupported URL scheme ${other}; use ${SCHEME}, or ${SECURE_SCHEME} for TLS`);
   }
   if (/[@?=]/u.test(list)) {
-    throw invalidArgumentError(
+    throw invalidUrlError(
       `the only URL parameter is ${NO_DISCOVERY}; specify credentials as ${SCHEME}NAME:PASSWORD@HOST`,
     );
   }
   return list.split(',').map((part) => {
-    if (part.trim() === '') throw invalidArgumentError(`an address is missing in "${url}"`);
+    if (part.trim() === '') throw invalidUrlError(`an address is missing in "${url}"`);
     const [, address = part.trim(), path = ''] = WITH_PATH.exec(part.trim()) ?? [];
     const endpoint = { ...parseEndpoint(address), ...(path !== '' && { path }) };
     // Let the URL parser check the host: `10.0.0.256` and `foo^bar` look like host names, but WebSocket
@@ -104,13 +104,13 @@ function invalidEndpointError(text: string, rule: string): QuorateError {
     /contains the unexpanded variable .*/su,
     'has an unexpanded variable',
   );
-  return invalidArgumentError(
+  return invalidUrlError(
     `"${shown}" is not a valid endpoint: ${problem === undefined ? rule : `it ${problem}`}`,
   );
 }
 
-function invalidArgumentError(message: string): QuorateError {
-  return errorWithHint('INVALID_ARGUMENT', message, `for example ${DEFAULT_ENDPOINTS}`);
+function invalidUrlError(message: string): QuorateError {
+  return invalidArgumentError(message, `for example ${DEFAULT_ENDPOINTS}`);
 }
 
 /** Names each reason once, after the addresses that failed for it: `a:1, b:1: rejected; c:1: no response`. */

@@ -25,7 +25,7 @@ import {
   FLAG_SEQUENTIAL,
   FLAG_SHARED,
   FLAG_TTL,
-} from './header.ts';
+} from './header-layout.ts';
 import { toLatin1 } from './txn-check.ts';
 
 export const INVALID_FLAGS = 'invalid flags or conditions for this kind of operation';

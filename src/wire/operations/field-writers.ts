@@ -32,7 +32,7 @@ import {
   FLAG_SEQUENTIAL,
   FLAG_SHARED,
   FLAG_TTL,
-} from './header.ts';
+} from './header-layout.ts';
 import { type OperationEncoder, writeCompare, writeRange, writeStep } from './txn-codec.ts';
 
 /** Writes a field, and returns the flags that it sets in the header, if any. */

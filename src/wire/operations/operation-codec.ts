@@ -5,7 +5,7 @@
  *
  *   offset 0   format version    1 byte, now 1
  *          1   tag               1 byte, from the operation's description in src/ops
- *          2   flags             1 byte, set by the fields (header.ts)
+ *          2   flags             1 byte, set by the fields (header-layout.ts)
  *          3   conditions        1 byte: how many follow
  *          4   each condition    1 byte type, 8 bytes number (0 for absent and present)
  *              then              the other fields, in the order of the description (field-writers.ts)
@@ -24,7 +24,8 @@ import type { DecodeOutcome, OperationLimits } from './decode-result.ts';
 import { checkKeyLength, checkValueSize, decodeFailure } from './decode-result.ts';
 import { INVALID_FLAGS, readFields } from './field-readers.ts';
 import { writeFields } from './field-writers.ts';
-import { FLAGS_OFFSET, HEADER_BYTES, OPERATION_FORMAT, operationTypeFromTag } from './header.ts';
+import { operationTypeFromTag } from './header.ts';
+import { FLAGS_OFFSET, HEADER_BYTES, OPERATION_FORMAT } from './header-layout.ts';
 import { decodeTxn } from './txn-codec.ts';
 import { TxnDecodeBudget } from './txn-decode-budget.ts';
 

@@ -15,14 +15,13 @@ import { ByteReader } from '../bytes/byte-reader.ts';
 import { ByteWriter } from '../bytes/byte-writer.ts';
 import { invalidArgumentError } from '../errors.ts';
 import { type DecodeOutcome, decodeFailure, type OperationLimits } from './decode-result.ts';
+import { headerOffset, readUint16 } from './header.ts';
 import {
   ACKNOWLEDGEMENT_BYTES,
   ACKNOWLEDGEMENT_FORMAT,
-  headerOffset,
   ORDER_FORMAT,
   ORDER_HEADER_BYTES,
-  readUint16,
-} from './header.ts';
+} from './header-layout.ts';
 import { readOperation } from './operation-codec.ts';
 
 export type { RequestOrder };

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 
 import { mergeByArrival, PendingRequestQueue } from '../../../src/client/engine/queues/request-queue.ts';
 import { DeadlineTree } from '../../../src/client/engine/rules/deadline-tree.ts';
-import { ID_RANGES, RequestIdAllocator } from '../../../src/client/engine/rules/request-ids.ts';
+import { REQUEST_IDS, RequestIdAllocator } from '../../../src/client/engine/rules/request-ids.ts';
 import { PendingRequests } from '../../../src/client/engine/state/pending-requests.ts';
 import { newRequest, type PendingRequest } from '../../../src/client/engine/state/request.ts';
 import { testOverTrials } from '../../support/trials/trials.ts';
@@ -15,7 +15,7 @@ function request(id: number): PendingRequest {
 
 test('new request ids skip the table slot that a long-lived request still occupies', () => {
   const open = new PendingRequests();
-  const ids = new RequestIdAllocator(ID_RANGES.requests);
+  const ids = new RequestIdAllocator(REQUEST_IDS);
   const patient = request(ids.take(open));
   open.add(patient);
   for (let count = 0; count < 10 * PLACES; count += 1) {
@@ -32,7 +32,7 @@ test('new request ids skip the table slot that a long-lived request still occupi
 
 test('all open requests are found by their number and iterated in order, however many there are', () => {
   const open = new PendingRequests();
-  const ids = new RequestIdAllocator(ID_RANGES.requests);
+  const ids = new RequestIdAllocator(REQUEST_IDS);
   const requests = Array.from({ length: 10 * PLACES }, () => {
     const each = request(ids.take(open));
     open.add(each);

@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 
 import type { MetadataQuery, MetadataResult, QueryName } from '../../../src/ops/queries.ts';
 import { packFrame } from '../../../src/wire/frames/frame.ts';
-import { decodeReadTxn, queryResult, queryShape } from '../../../src/wire/messages/shared-shapes.ts';
+import { anyQuery, queryResult } from '../../../src/wire/messages/shared-shapes.ts';
 
 const key = Uint8Array.of(0x6b);
 const owned = { id: 1n, principal: 'node', ttlMs: 2, remainingMs: 3 } as const;
@@ -47,7 +47,7 @@ const SAMPLES: { readonly [N in QueryName]: readonly [MetadataQuery<N>, Metadata
 
 test('the encoding of metadata queries and their results is unchanged', () => {
   const lines = Object.values(SAMPLES).map(([query, result]) => {
-    const frames = [packFrame([query], queryShape(decodeReadTxn)), packFrame([result], queryResult)];
+    const frames = [packFrame([query], anyQuery), packFrame([result], queryResult)];
     return [query.type, ...frames.map((frame) => Buffer.from(frame).toString('hex'))].join(' ');
   });
   expect(lines).toMatchInlineSnapshot(`

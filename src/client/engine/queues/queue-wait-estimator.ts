@@ -33,7 +33,7 @@ const HALVED_AFTER_MS = 1_000;
 export class QueueWaitEstimator {
   #since: Millis = 0;
   #dequeued = 0;
-  #lastDequeuedAt: Millis = Number.NEGATIVE_INFINITY;
+  #lastDequeuedAt: Millis = -Infinity;
 
   /**
    * Updates the measured rate. `left` is the number of requests that have left the queue since the previous

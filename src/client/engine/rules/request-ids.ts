@@ -3,17 +3,20 @@
  * connections and their ids must not collide.
  */
 const HALF = 2 ** 31;
-export const ID_RANGES = {
-  requests: { first: 1, last: HALF - 1 },
-  watches: { first: HALF, last: 2 * HALF - 1 },
-} as const;
+export const REQUEST_IDS: IdRange = { first: 1, last: HALF - 1 };
+export const WATCH_IDS: IdRange = { first: HALF, last: 2 * HALF - 1 };
+
+interface IdRange {
+  readonly first: number;
+  readonly last: number;
+}
 
 export class RequestIdAllocator {
   readonly #first: number;
   readonly #last: number;
   #next: number;
 
-  constructor({ first, last }: { readonly first: number; readonly last: number }) {
+  constructor({ first, last }: IdRange) {
     this.#first = first;
     this.#last = last;
     this.#next = first;

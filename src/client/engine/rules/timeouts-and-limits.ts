@@ -147,7 +147,6 @@ export const MIN_STABLE_CONNECTION_MS = 1_000;
 export const RETRY_BASE_MS = 20;
 export const RETRY_CAP_MS = 500;
 
-const RESEND_SHARE = 1 / 3;
 export const MIN_RESEND_DELAY_MS = 750;
 /**
  * While the leader's responses are still arriving, each other node gets at most this many of its reads at a
@@ -156,14 +155,6 @@ export const MIN_RESEND_DELAY_MS = 750;
  */
 export const MAX_MOVED_READS = 4;
 export const MOVE_READ_DELAY_MS = 250;
-
-/**
- * Returns how long to wait for a response before resending a request to another node. That is a third of the
- * request's remaining time, but at least `MIN_RESEND_DELAY_MS`, which is enough for a typical election.
- */
-export function resendAfterMs(leftMs: number): number {
-  return Math.max(MIN_RESEND_DELAY_MS, leftMs * RESEND_SHARE);
-}
 
 /**
  * If a node has not learned of the newest leader within this time, the client resends that node's requests to
@@ -204,15 +195,6 @@ export const RETRY_BUDGET_RESERVE: number = RETRY_BUDGET_CAP / 2;
 
 const RESPONSE_MARGIN_SHARE = 0.05;
 const MAX_RESPONSE_MARGIN_MS = 100;
-
-/**
- * Returns the timeout to send to the node: a little less than the caller's remaining time, so that the node's
- * more informative error arrives before the client's own timeout.
- */
-export function serverTimeoutMs(leftMs: number): number {
-  const marginMs = Math.min(MAX_RESPONSE_MARGIN_MS, leftMs * RESPONSE_MARGIN_SHARE);
-  return Math.max(1, Math.floor(leftMs - marginMs));
-}
 
 /**
  * The cluster removes a session that is not renewed for this long. The time is long enough to survive a
@@ -258,14 +240,6 @@ export const WAITING_OVERHEAD_BYTES = 1024;
 /** Duration of a typical disk stall on a busy node. */
 const DISK_STALL_MS = 750;
 
-/**
- * Returns how long a request with this deadline may wait in the client's queue. The client rejects one
- * whose expected wait is longer. The result leaves time for one disk stall on a node (`DISK_STALL_MS`), but
- * is always between a quarter and half of the timeout.
- */
-export function maxQueueWaitMs(timeoutMs: number): number {
-  return Math.max(timeoutMs / 4, Math.min(timeoutMs / 2, timeoutMs - DISK_STALL_MS));
-}
 /**
  * Maximum total size of the pending requests on one connection. This also bounds the socket's send buffer.
  */
@@ -317,3 +291,33 @@ export const PROCESS_PAUSE_THRESHOLD_MS = 250;
  * This covers the largest key and fence, and stays within the frame limit of every node (wire/defaults.ts).
  */
 export const PUT_EXTRA_BYTES = 100_000;
+
+// Functions come last: bundlers inline only the constants that precede all other code of a module.
+
+const RESEND_SHARE = 1 / 3;
+
+/**
+ * Returns how long to wait for a response before resending a request to another node. That is a third of the
+ * request's remaining time, but at least `MIN_RESEND_DELAY_MS`, which is enough for a typical election.
+ */
+export function resendAfterMs(leftMs: number): number {
+  return Math.max(MIN_RESEND_DELAY_MS, leftMs * RESEND_SHARE);
+}
+
+/**
+ * Returns the timeout to send to the node: a little less than the caller's remaining time, so that the node's
+ * more informative error arrives before the client's own timeout.
+ */
+export function serverTimeoutMs(leftMs: number): number {
+  const marginMs = Math.min(MAX_RESPONSE_MARGIN_MS, leftMs * RESPONSE_MARGIN_SHARE);
+  return Math.max(1, Math.floor(leftMs - marginMs));
+}
+
+/**
+ * Returns how long a request with this deadline may wait in the client's queue. The client rejects one
+ * whose expected wait is longer. The result leaves time for one disk stall on a node (`DISK_STALL_MS`), but
+ * is always between a quarter and half of the timeout.
+ */
+export function maxQueueWaitMs(timeoutMs: number): number {
+  return Math.max(timeoutMs / 4, Math.min(timeoutMs / 2, timeoutMs - DISK_STALL_MS));
+}

@@ -43,7 +43,7 @@ export class EndpointState {
   readonly address: string;
   /** True if the address comes from the connection URL. Unlike a discovered address, it is never removed. */
   readonly seed: boolean;
-  phase: EndpointPhase = { kind: 'idle', dialAt: Number.NEGATIVE_INFINITY };
+  phase: EndpointPhase = { kind: 'idle', dialAt: -Infinity };
   /**
    * The id of the node that last responded at this address, or that the membership lists for it; null if
    * unknown.
@@ -61,7 +61,7 @@ export class EndpointState {
    * When the last connection or attempt ended, and a random number in [0, 1) that spreads the next attempts
    * of clients.
    */
-  #endedAt: Millis = Number.NEGATIVE_INFINITY;
+  #endedAt: Millis = -Infinity;
   #jitter = 0;
 
   constructor(address: string, seed: boolean, nodeId: string | null) {

@@ -89,7 +89,7 @@ export class NodeConnection {
   /** When the watches of this connection move to a better node; null while there is none. */
   watchesMoveAt: Millis | null = null;
   /** Until this time new watches avoid the node, because it has rejected or lost one. */
-  rejectsWatchesUntil: Millis = Number.NEGATIVE_INFINITY;
+  rejectsWatchesUntil: Millis = -Infinity;
   /**
    * True if the node has announced its shutdown or is no longer a member. The connection then gets no new
    * requests, and is closed once it has none in flight.
@@ -122,9 +122,9 @@ export class NodeConnection {
   /** When the last request or ping was sent. On a stale connection, only an answered ping counts. */
   #lastSentAt: Millis;
   /** When the newest request or ping that the node has answered was sent. */
-  #answeredSentAt: Millis = Number.NEGATIVE_INFINITY;
+  #answeredSentAt: Millis = -Infinity;
   /** When the node last responded to a read that had waited for `MIN_RESEND_DELAY_MS`. */
-  #lastSlowReadAt: Millis = Number.NEGATIVE_INFINITY;
+  #lastSlowReadAt: Millis = -Infinity;
   #nonce = 0;
   #suspected = false;
   /**

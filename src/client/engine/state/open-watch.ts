@@ -100,7 +100,7 @@ export class OpenWatch {
   next: Revision;
   attachment: WatchAttachment | null = null;
   /** When to try again to attach the watch to a node. Used only while no node serves the watch. */
-  retryAt: Millis = Number.NEGATIVE_INFINITY;
+  retryAt: Millis = -Infinity;
   /** The watch fails if no node has accepted it by this time. */
   readonly deadline: Millis;
   /** Number of consecutive failures to keep the watch attached to a node. */

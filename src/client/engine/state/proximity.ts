@@ -47,7 +47,7 @@ export class ReportedRevisions {
   /** A revision that a node reported at least `MAX_REPLICATION_LAG_MS` ago. */
   #old: Revision = 0;
   /** Becomes `#old` when it is old enough. */
-  #next = { revision: 0, at: Number.NEGATIVE_INFINITY };
+  #next = { revision: 0, at: -Infinity };
   #highest: Revision = 0;
 
   /** Records the report of a node, and returns whether that node is behind. */

@@ -7,9 +7,11 @@ import {
   type ErrorCode,
   type ErrorDetails,
   errorWithHint,
+  hasCode,
   type Outcome,
   QuorateError,
   timeoutWithoutEffect,
+  tooLargeError,
   withoutStackTrace,
 } from '../../../wire/errors.ts';
 import { describeFailures } from '../../../wire/names/endpoints.ts';
@@ -72,7 +74,10 @@ export function grantFailedError(): QuorateError {
 }
 
 /** Returns the error for a call of a closed client. `failure` is set if the client has closed itself. */
-export function clientClosedError(outcome: Outcome, failure: QuorateError | null): QuorateError {
+export function clientClosedError(
+  outcome: Outcome = 'not-applied',
+  failure: QuorateError | null = null,
+): QuorateError {
   const effect = outcome === 'unknown' ? '; the write had been sent and may still be applied' : '';
   const { code = 'CLOSED', message = 'the client was closed', details = {} } = failure ?? {};
   return new QuorateError(code, `${message}${effect}`, { outcome, details });
@@ -193,8 +198,7 @@ export function noSessionError(cause: QuorateError): QuorateError {
 }
 
 export function requestTooLarge(actual: number, limit: number): QuorateError {
-  const message = `request is too large: ${actual} bytes; the limit is ${limit}`;
-  return new QuorateError('REQUEST_TOO_LARGE', message, { details: { actual, limit } });
+  return tooLargeError('REQUEST_TOO_LARGE', 'request', actual, limit);
 }
 
 /**
@@ -254,7 +258,7 @@ export function noNodeReachableError(tried: readonly FailedEndpoint[]): QuorateE
 function unreachableDetails(failure: QuorateError | undefined): ErrorDetails {
   if (isProxyError(failure)) return failure.details;
   const local = failure?.cause;
-  if (QuorateError.is(local) && local.code === 'INVALID_ARGUMENT') return local.details;
+  if (hasCode(local, 'INVALID_ARGUMENT')) return local.details;
   if (failure?.code === 'UNAUTHENTICATED' || failure?.code === 'PROTOCOL_MISMATCH') {
     return { hint: 'a node is running, but rejects this client; check the TLS options and the credentials' };
   }

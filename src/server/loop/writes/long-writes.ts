@@ -20,12 +20,12 @@ import { declaredKeyAccessesOf, touchedRangeOf } from '../../../ops/touched-keys
 import type { LogIndex, Term } from '../../../raft/contract/types.ts';
 import { type EncodedRequest, maxEncodedRequestBytes, NO_SIZE_LIMITS } from '../../../wire/log/envelope.ts';
 import {
-  FLAG_RANGE,
   isBlindPut,
   peekOperationFlag,
   peekOperationSpec,
   peekOperationType,
 } from '../../../wire/operations/header.ts';
+import { FLAG_RANGE } from '../../../wire/operations/header-layout.ts';
 import { decodePrefixedOperation } from '../../../wire/operations/session-prefix.ts';
 import { isRenewal, isSheddable } from '../../../wire/operations/write-priority.ts';
 import type { LeaderView } from '../../contract/leader-view.ts';
