@@ -17,6 +17,7 @@ import {
   FOLLOWER_PROBE_INTERVAL_MS,
   MAX_FOLLOWER_READS,
   MEASURING_PING_INTERVAL_MS,
+  MIN_RESEND_DELAY_MS,
 } from './rules/timeouts-and-limits.ts';
 import type { NodeConnection } from './state/node-connection.ts';
 import type { PendingRequests } from './state/pending-requests.ts';
@@ -92,6 +93,18 @@ export class FollowerReads {
     this.#leaderLatency.add(now - race.sentAt);
     const [follower, tookMs] = race.first ?? [null, 0];
     this.#follower = nearLimitMs(tookMs) < this.leaderMs ? follower : null;
+  }
+
+  /**
+   * Handles a request that is due to be resent. While a large response is arriving, the follower is not at
+   * fault, and the leader would have to send as much. The read then waits as long as at any other node.
+   */
+  onLate(request: PendingRequest, now: Millis): void {
+    const { isFollowerRead, phase } = request;
+    const isDownloading = isFollowerRead && phase.at === 'inFlight' && phase.link.isArriving;
+    if (isDownloading && now - phase.sentAt < MIN_RESEND_DELAY_MS)
+      this.#open.setTimer(request, now + this.leaderMs);
+    else this.onFailure(request, now);
   }
 
   /**

@@ -339,7 +339,7 @@ export class RequestTracker {
   resendPending(links: Iterable<NodeConnection>, routes: UsableConnections, now: Millis): void {
     if (!this.#retry) return;
     scheduleResends(links, routes.term, this.#open, now);
-    for (const request of this.#open.dueBy(now)) this.#followerReads.onFailure(request, now);
+    for (const request of this.#open.dueBy(now)) this.#followerReads.onLate(request, now);
     let readRoom = routes.leader?.isDownloading(now) === true ? roomForMovedReads(routes) : Infinity;
     for (const request of this.#open.dueBy(now)) {
       if (request.phase.at !== 'inFlight') continue;

@@ -113,6 +113,20 @@ describe('a follower that takes as long as the leader usually does', () => {
     expect(sites.fixture.sentTo('a:1')).toEqual([`cancel ${id}`]);
   });
 
+  test('is not left while a large response is arriving, but only for as long as any other node', () => {
+    const sites = besideFollower();
+    const { fixture } = sites;
+    sites.b.readMs = Infinity;
+    const id = fixture.submit(READ);
+    const begunAt = fixture.now;
+    fixture.clearSent();
+    while (!fixture.sentTo('a:1').includes(`read ${id}`)) {
+      fixture.engine.onBytes(fixture.connection('b:1'), fixture.now);
+      fixture.advance(10);
+    }
+    expect(fixture.now - begunAt).toBe(760);
+  });
+
   test('loses its younger reads at the same moment', () => {
     const sites = besideFollower();
     sites.b.readMs = Infinity;
