@@ -1,7 +1,7 @@
 import { isObject } from '../../base/is-object.ts';
 import { isBytes } from '../../wire/bytes/is-bytes.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
-import { prefixRange } from '../../wire/keys/ranges.ts';
+import { limitedPartOfBound, prefixRange } from '../../wire/keys/ranges.ts';
 import type { KeyRange } from '../../wire/messages/client-protocol.ts';
 import { describeValue } from './checked-options.ts';
 import type { Key } from './keys.ts';
@@ -72,7 +72,7 @@ export function toKeyRange(range: Range, maxKeyBytes: number | undefined, prefix
     return prefixRange(rangeBoundBytes(range.prefix, maxKeyBytes, prefix));
   }
   if (!('start' in range)) throw invalidArgumentError(`${RANGE_USAGE}; prefix or start is missing`);
-  const start = rangeBoundBytes(range.start, maxKeyBytes, prefix);
+  const start = toBound(range.start, maxKeyBytes, prefix);
   return { start, end: toRangeEnd(range.end ?? '', maxKeyBytes, prefix) };
 }
 
@@ -80,8 +80,8 @@ export function toKeyRange(range: Range, maxKeyBytes: number | undefined, prefix
  * Returns the upper bound of a range. An empty `end` extends the range to the end of the namespace or store.
  */
 function toRangeEnd(end: Key, maxKeyBytes: number | undefined, prefix: Uint8Array | undefined): Uint8Array {
-  const isLast = rangeBoundBytes(end, maxKeyBytes).length === 0;
-  if (!isLast || prefix === undefined) return rangeBoundBytes(end, maxKeyBytes, prefix);
+  const isLast = rangeBoundBytes(end).length === 0;
+  if (!isLast || prefix === undefined) return toBound(end, maxKeyBytes, prefix);
   return prefixRange(prefix).end ?? prefix;
 }
 
@@ -135,4 +135,11 @@ function successorOf(key: Uint8Array): Uint8Array {
   const successor = new Uint8Array(key.length + 1);
   successor.set(key);
   return successor;
+}
+
+/** Checks the size of a start or end as the nodes do. */
+function toBound(key: Key, maxKeyBytes: number | undefined, prefix: Uint8Array | undefined): Uint8Array {
+  const bound = rangeBoundBytes(key, undefined, prefix);
+  rangeBoundBytes(limitedPartOfBound(bound), maxKeyBytes);
+  return bound;
 }

@@ -53,7 +53,7 @@ export async function deleteJobs(
 ): Promise<number> {
   const rangeIn = (dir: QueueDirectory) => ({
     start: queue.key(dir, first),
-    end: queue.key(dir, `${last}~`),
+    end: queue.key(dir, `${last}\0`),
   });
   // The leader lets few transactions with ranges run concurrently, so a single job is named by its keys.
   const isEmpty = (dir: QueueDirectory) => ({
@@ -115,7 +115,7 @@ export async function changeJobs(
   const prefix = queue.key('item');
   const range = { after: '', before: '0', size: BATCH_JOBS, keysOnly: true };
   const newest = queue.context.store(call).scan({ prefix }, { reverse: true, limit: 1, keysOnly: true });
-  for await (const { key } of newest) range.before = `${key.slice(prefix.length)}~`;
+  for await (const { key } of newest) range.before = `${key.slice(prefix.length)}\0`;
   // Unlike its state, the payload of a job cannot move between two scans.
   const dirs = statuses.length > 1 ? ['item' as const] : directoriesOf(statuses);
   let count = 0;

@@ -127,6 +127,15 @@ test('purge deletes a batch of jobs in one transaction', async () => {
   expect(await db.count({ prefix: '~queue/q#' })).toBe(0);
 });
 
+test('remove and purge work in a queue with the longest name that its keys allow', async () => {
+  store.node.script = { ...store.node.script, limits: { maxKeyBytes: 1_024 } };
+  await using limited = await connect(store.node.url);
+  const longest = limited.queue('q'.repeat(986));
+  const { id } = await longest.push('a');
+  await Promise.all([longest.push('b'), longest.push('c')]);
+  expect([await longest.remove(id), await longest.purge({ status: 'waiting' })]).toEqual([true, 2]);
+});
+
 test('purge releases the dedupIds of 16 jobs in one transaction', async () => {
   await Promise.all(Array.from({ length: 256 }, (_, at) => queue.push('a', { dedupId: `id ${at}` })));
   expect(await countedPurge()).toEqual([256, 1 + 16 * 2]);
