@@ -101,9 +101,12 @@ export class FollowerReads {
    */
   onLate(request: PendingRequest, now: Millis): void {
     const { isFollowerRead, phase } = request;
-    const isDownloading = isFollowerRead && phase.at === 'inFlight' && phase.link.isArriving;
-    if (isDownloading && now - phase.sentAt < MIN_RESEND_DELAY_MS)
-      this.#open.setTimer(request, now + this.leaderMs);
+    const mayWait =
+      isFollowerRead &&
+      phase.at === 'inFlight' &&
+      phase.link.isArriving &&
+      now - phase.sentAt < MIN_RESEND_DELAY_MS;
+    if (mayWait) this.#open.setTimer(request, now + this.leaderMs);
     else this.onFailure(request, now);
   }
 
