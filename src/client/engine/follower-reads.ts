@@ -90,9 +90,12 @@ export class FollowerReads {
       race.first ??= [link, now - race.sentAt];
       return;
     }
+    const isFirstRace = this.leaderMs === Infinity;
     this.#leaderLatency.add(now - race.sentAt);
     const [follower, tookMs] = race.first ?? [null, 0];
     this.#follower = nearLimitMs(tookMs) < this.leaderMs ? follower : null;
+    // A follower's first read runs code that is not compiled yet, so one that has won narrowly races again.
+    if (isFirstRace && follower !== this.#follower) this.#nextProbeAt = now;
   }
 
   /**

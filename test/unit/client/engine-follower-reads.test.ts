@@ -44,7 +44,16 @@ test('linearizable reads go to a near follower that is clearly faster, and write
   expect(sites.spread(WRITE)).toEqual([12, 0, 0]);
 });
 
-test.each([30, 40, 60, Infinity])(
+test('a follower that wins its first race narrowly gets one more, and no third', () => {
+  const warm = besideFollower(30);
+  warm.b.readMs = 21;
+  expect(readFor(warm, 2)).toEqual([40, 21]);
+  const slow = besideFollower(30);
+  expect(readFor(slow, 9)).toEqual([40]);
+  expect(slow.b.requests).toBe(2);
+});
+
+test.each([41, 60, Infinity])(
   'a near follower that needs %d ms instead of 40 gets only one probe in ten seconds',
   (followerReadMs) => {
     const sites = besideFollower(followerReadMs);
