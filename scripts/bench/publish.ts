@@ -126,6 +126,7 @@ The figures are median latencies **in round trips between zones**, so lower is b
 Clients take turns, and make each call ${zones.rounds} times, one at a time.
 
 The SDK knows all three nodes, and has been reading for a few seconds, so it has [chosen where to read](../operate/high-availability.md#reads-from-another-zone).
+One late read sends a client back to the leader for ten seconds, which a shared host can cause at 20 ms. A row combines the clients of both followers.
 etcd's client is measured with the node in its zone and with the leader, and the table shows the better result for each call. Its transaction is \`concurrency.NewSTM\`,
 and its lock is \`concurrency.Mutex\` with an existing session. In a clone, \`node scripts/bench/zones.ts\` repeats the measurement.
 

@@ -11,6 +11,9 @@ import type { ZoneMedian } from './report.ts';
 
 /** The SDK needs up to three seconds to measure its distance to the nodes. */
 const WARM_UP_MS = 4_000;
+
+/** Clusters start in turn, because two that start together can choose the same free port. */
+let lastStart: Promise<unknown> = Promise.resolve();
 const MAX_ATTEMPTS = 3;
 const VALUE = 'x'.repeat(100);
 
@@ -30,7 +33,9 @@ export async function measureZones(
     await proxy.open({ host: '127.0.0.1', port: 0 });
     return proxy.address;
   };
-  const instance = stack.adopt(await contender.start(3, { routePeers: delayed }), (each) => each.stop());
+  const starting = lastStart.then(() => contender.start(3, { routePeers: delayed }));
+  lastStart = starting.catch(() => {});
+  const instance = stack.adopt(await starting, (each) => each.stop());
   const route = async (zone: Server, to: Server) =>
     zone === to ? instance.addressOf(to) : await delayed(instance.addressOf(to));
 
