@@ -13,23 +13,26 @@
  */
 import { MAX_TIMER_MS } from '../../base/clock.ts';
 import { timeoutWithoutEffect } from '../../wire/errors.ts';
-import type { AnyQuery, Operation, OperationResponse } from '../../wire/messages/client-protocol.ts';
+import type {
+  AnyQuery,
+  AnyQueryResult,
+  Operation,
+  OperationResponse,
+} from '../../wire/messages/client-protocol.ts';
 import { checkReadOptions, checkSignal, checkTimeout } from '../arguments/checked-options.ts';
 import type { CallOptions, ReadOptions } from '../arguments/options.ts';
 import { type RequestPayload, writePayload } from '../engine/rules/request-payload.ts';
 import type { ResponseMessage } from '../engine/state/request.ts';
 import type { CancellableCall, EngineDriver, RequestLimits } from './driver.ts';
 import { RegisteredKeys } from './registered-keys.ts';
-import {
-  asReadResponse,
-  type TypedReadResponse,
-  unwrapReadResponse,
-  unwrapWriteResponse,
-} from './responses.ts';
+import { asReadResponse, unwrapReadResponse, unwrapWriteResponse } from './responses.ts';
 import { waitAtMost } from './waits.ts';
 
 /** The smallest valid key: a single zero byte. */
 const FIRST_KEY = Uint8Array.of(0);
+
+/** Unlike a generic `Extract`, this stays assignable between the declarations of the two packages. */
+type ByType<Union extends { readonly type: string }> = { [Member in Union as Member['type']]: Member };
 
 /** A timeout that has started. */
 interface Deadline {
@@ -156,10 +159,11 @@ export class Call implements CallFields {
   }
 
   /** Writes, and returns the operation's response. Throws if the state machine rejects the operation. */
-  async execute<Type extends Operation['type']>(
+  execute<Type extends Operation['type']>(
     operation: Operation & { readonly type: Type },
-  ): Promise<Extract<OperationResponse, { type: Type }>> {
-    return unwrapWriteResponse<Type>(operation.type, await this.write(operation));
+  ): Promise<ByType<OperationResponse>[Type]>;
+  async execute(operation: Operation): Promise<OperationResponse> {
+    return unwrapWriteResponse(operation.type, await this.write(operation));
   }
 
   /**
@@ -176,10 +180,11 @@ export class Call implements CallFields {
   }
 
   /** Reads at the default level, and returns the result. Throws if the state machine rejects the query. */
-  async query<Type extends AnyQuery['type']>(
+  query<Type extends AnyQuery['type']>(
     query: AnyQuery & { readonly type: Type },
-  ): Promise<TypedReadResponse<Type>['result']> {
-    return unwrapReadResponse<Type>(query.type, await this.read(query)).result;
+  ): Promise<ByType<AnyQueryResult>[Type]>;
+  async query(query: AnyQuery): Promise<AnyQueryResult> {
+    return unwrapReadResponse(query.type, await this.read(query)).result;
   }
 
   startRead(query: AnyQuery, options: ReadOptions): CancellableCall {

@@ -108,7 +108,7 @@ export function throwIfRejected(message: ResponseMessage): void {
 
 type QueryResultType = AnyQueryResult['type'];
 
-export type TypedReadResponse<T extends QueryResultType> = ReadResponse & {
+type TypedReadResponse<T extends QueryResultType> = ReadResponse & {
   readonly result: Extract<AnyQueryResult, { type: T }>;
 };
 
