@@ -18,17 +18,8 @@ const PROGRAMS = guidePrograms();
 
 /** The names that an example in a doc comment may use without declaring them. */
 const COMMENT_CONTEXT = `
-import { rateLimit } from 'express-rate-limit';
 import session from 'express-session';
-import { Keyv } from 'keyv';
-import { connect, json, type Db, type Job, type PutOptions, type Queue } from 'quorate-kv';
-import { RateLimitStore } from 'quorate-kv/express-rate-limit';
-import { SessionStore } from 'quorate-kv/express-session';
-import { importKeys } from 'quorate-kv/import';
-import { KeyvStore } from 'quorate-kv/keyv';
-import { msgpack } from 'quorate-kv/msgpack';
-import { startNode } from 'quorate-kv/server';
-import { startTestCluster } from 'quorate-kv/testing';
+import type { Db, Job, PutOptions, Queue } from 'quorate-kv';
 import * as v from 'valibot';
 interface Profile { name: string }
 interface Settings { color: string }
@@ -52,7 +43,9 @@ let installed: InstalledPackage;
 beforeAll(async () => {
   installed = await installBothPackages();
   await installed.run('npm', ['install', '--prefer-offline', '--no-audit', '--no-fund', ...DEPENDENCIES]);
-  await symlink(path.join(ROOT, 'node_modules/vitest'), path.join(installed.dir, 'node_modules/vitest'));
+  for (const name of ['node_modules/vitest', 'node_modules/testcontainers']) {
+    await symlink(path.join(ROOT, name), path.join(installed.dir, name));
+  }
 });
 
 afterAll(async () => {

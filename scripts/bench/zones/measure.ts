@@ -11,11 +11,11 @@ import type { ZoneMedian } from './report.ts';
 
 /** The SDK needs up to three seconds to measure its distance to the nodes. */
 const WARM_UP_MS = 4_000;
+const MAX_ATTEMPTS = 3;
+const VALUE = 'x'.repeat(100);
 
 /** Clusters start in turn, because two that start together can choose the same free port. */
 let lastStart: Promise<unknown> = Promise.resolve();
-const MAX_ATTEMPTS = 3;
-const VALUE = 'x'.repeat(100);
 
 /** Makes one call, and returns its latency in milliseconds. */
 type Client = (call: ZoneCall, input: Input) => Promise<number>;
