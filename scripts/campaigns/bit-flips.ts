@@ -13,13 +13,13 @@
  */
 import { isDeepStrictEqual, parseArgs } from 'node:util';
 
+import { RandomSource } from '../../src/base/seeded-random.ts';
 import type { Entry } from '../../src/raft/contract/entry.ts';
 import type { MemberId } from '../../src/raft/contract/types.ts';
 import { type DataDirectory, type LogStore, openDataDirectory } from '../../src/storage/index.ts';
 import { QuorateError } from '../../src/wire/errors.ts';
 import { type DiskImage, SimulatedDisk } from '../../test/simulator/disk/index.ts';
 import { Kernel } from '../../test/simulator/kernel/kernel.ts';
-import { RandomSource } from '../../test/simulator/kernel/random.ts';
 
 interface Target {
   readonly name: string;

@@ -1,5 +1,5 @@
 /** The faults of a soak run: how each is drawn and caused, and which counter proves it. */
-import type { RandomStream } from '../../simulator/kernel/random.ts';
+import type { RandomStream } from '../../../src/base/seeded-random.ts';
 import type {
   FaultableCluster,
   FaultName,

@@ -1,8 +1,7 @@
 /** Generates a scenario from a seed. */
 
-import { shuffled as inRandomOrder } from '../../../src/base/seeded-random.ts';
-import type { RandomStream } from '../../simulator/kernel/random.ts';
-import { RandomSource } from '../../simulator/kernel/random.ts';
+import type { RandomStream } from '../../../src/base/seeded-random.ts';
+import { shuffled as inRandomOrder, RandomSource } from '../../../src/base/seeded-random.ts';
 import type { Capabilities } from '../../support/faults/faultable-cluster.ts';
 import type { FaultKind } from './faults.ts';
 import { FAULT_KINDS, faultOf } from './faults.ts';

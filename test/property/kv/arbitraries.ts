@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 
+import { RandomSource } from '../../../src/base/seeded-random.ts';
 import type {
   Bytes,
   Compare,
@@ -19,7 +20,6 @@ import type {
   WriteOperation,
 } from '../../../src/kv/contract/operation-and-query-types.ts';
 import type { PageLimits } from '../../../src/kv/contract/request.ts';
-import { RandomSource } from '../../simulator/kernel/random.ts';
 import { writeGeneratorsFor } from '../../simulator/model/operations.ts';
 import { ClientObservedState } from '../../simulator/workload/requests/client-observed-state.ts';
 import { createWriteSource } from '../../simulator/workload/requests/writes.ts';

@@ -2,6 +2,8 @@
  * A user with tokens. It visits random nodes over WebSocket, HTTP and etcd's API. A real node also closes the
  * connections of a revoked token. Here they stay open, so the event loop alone must reject their requests.
  */
+
+import type { RandomStream } from '../../../src/base/seeded-random.ts';
 import type { ResponseMessage } from '../../../src/client/engine/state/request.ts';
 import { tokenIdOf } from '../../../src/kv/access/credentials.ts';
 import type { LogIndex } from '../../../src/raft/index.ts';
@@ -14,7 +16,6 @@ import { decodeServerFrame, encodeClientMessages } from '../../../src/wire/messa
 import type { ClientMessage, ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { CLIENT_PROTOCOL } from '../../../src/wire/versions.ts';
-import type { RandomStream } from '../kernel/random.ts';
 import type { SimulatedNode } from '../node/simulated-node.ts';
 import { createEtcdTranslator } from '../workload/adapters/etcd.ts';
 import { httpTranslator } from '../workload/adapters/http.ts';

@@ -4,6 +4,7 @@
  * reports the outcome.
  */
 
+import type { RandomStream } from '../../../src/base/seeded-random.ts';
 import {
   type RequestPayload,
   resolvePayload,
@@ -15,7 +16,6 @@ import { parseWriteId } from '../../../src/client/requests/resolve-write.ts';
 import type { OperationResponse } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import type { Kernel } from '../kernel/kernel.ts';
-import type { RandomStream } from '../kernel/random.ts';
 
 export const COUNTER_KEY: Uint8Array = Buffer.from('counter');
 /**

@@ -7,6 +7,7 @@
  *   the log     1   2   2   3    the responses are 1, 2, 2, 3
  */
 
+import { RandomSource } from '../../../src/base/seeded-random.ts';
 import { STATE_LIMITS } from '../../../src/kv/cost/limits.ts';
 import type { Entry } from '../../../src/raft/contract/entry.ts';
 import { decodeEnvelope } from '../../../src/wire/log/envelope.ts';
@@ -15,7 +16,6 @@ import { Invariants } from '../invariants/all-invariants.ts';
 import type { Observation } from '../invariants/model/invariant.ts';
 import { InvariantViolation } from '../invariants/model/invariant.ts';
 import { Kernel } from '../kernel/kernel.ts';
-import { RandomSource } from '../kernel/random.ts';
 import { TraceHash } from '../kernel/trace-hash.ts';
 import { Network } from '../network/network.ts';
 import { NetworkConditions } from '../network/network-conditions.ts';

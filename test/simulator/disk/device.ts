@@ -2,8 +2,8 @@
  * The simulated storage device of one node: its stored data and its faults. It outlives the node's processes.
  */
 
+import type { RandomSource } from '../../../src/base/seeded-random.ts';
 import { temporaryName } from '../../../src/storage/directory/directory-inspection.ts';
-import type { RandomSource } from '../kernel/random.ts';
 import {
   DiskFaultCounts,
   type DiskFaults,

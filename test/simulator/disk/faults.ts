@@ -3,7 +3,7 @@
  * run, and can disable single faults to minimize a failing run. Each percentage is a share of disk operations
  * and may have two decimals.
  */
-import type { RandomSource, RandomStream } from '../kernel/random.ts';
+import type { RandomSource, RandomStream } from '../../../src/base/seeded-random.ts';
 
 export interface LatencyRange {
   readonly minMs: number;

@@ -8,6 +8,7 @@
  *   process = disk.attach(kernel)       // the next process starts
  */
 
+import type { RandomSource } from '../../../src/base/seeded-random.ts';
 import type { MemberId } from '../../../src/raft/index.ts';
 import { filterLostDirectories } from '../../../src/storage/directory/directory-inspection.ts';
 import {
@@ -17,7 +18,6 @@ import {
 } from '../../../src/storage/directory/identity.ts';
 import { memberId } from '../../../src/wire/names/member-id.ts';
 import type { Kernel } from '../kernel/kernel.ts';
-import type { RandomSource } from '../kernel/random.ts';
 import { type Corruption, endsInHardState, endsInUnrecordedEntries, injectCorruption } from './corruption.ts';
 import { DiskDevice } from './device.ts';
 import type { DiskFaultCounts, DiskFaults } from './faults.ts';

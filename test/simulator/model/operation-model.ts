@@ -1,5 +1,6 @@
 /** The form of a row in the table of operations (operations.ts), and the inputs of its functions. */
 
+import type { RandomStream } from '../../../src/base/seeded-random.ts';
 import type {
   Bytes,
   Compare,
@@ -15,7 +16,6 @@ import type {
 } from '../../../src/kv/contract/operation-and-query-types.ts';
 import type { Principal } from '../../../src/kv/contract/principal.ts';
 import type { OperationOf, OpName, ResponseOf, WriteName } from '../../../src/ops/index.ts';
-import type { RandomStream } from '../kernel/random.ts';
 import type { ModelSession, ModelState } from './state.ts';
 
 type FailureByOperation = { [N in OpName]: N extends WriteName ? StepFailure : Failure };

@@ -3,9 +3,10 @@
  * but the Raft core must not depend on TCP. Peer messages that are not Raft messages rely on ordered delivery
  * and are left unchanged.
  */
+
+import type { RandomStream } from '../../../src/base/seeded-random.ts';
 import { decodePeerFrame, encodePeerMessages } from '../../../src/wire/messages/peer-codec.ts';
 import type { PeerMessage } from '../../../src/wire/messages/peer-protocol.ts';
-import type { RandomStream } from '../kernel/random.ts';
 import type { MessageFaults } from './network-conditions.ts';
 
 /** A generous size limit for decoding: the frames come from Quorate's own encoder and can be trusted. */

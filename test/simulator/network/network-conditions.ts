@@ -17,8 +17,9 @@
  * - Late copies: a percentage of client writes arrive a second time, after they were answered.
  * - Message faults: Raft messages are dropped, duplicated, delayed or replayed although their frame arrives.
  */
+
+import type { RandomSource, RandomStream } from '../../../src/base/seeded-random.ts';
 import type { PeerMessage } from '../../../src/wire/messages/peer-protocol.ts';
-import type { RandomSource, RandomStream } from '../kernel/random.ts';
 
 export type HostName = string;
 

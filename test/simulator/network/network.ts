@@ -8,11 +8,11 @@
  * - When a machine fails, the other side notices nothing (half-open) until it sends to the restarted machine.
  */
 
+import type { RandomStream } from '../../../src/base/seeded-random.ts';
 import { decodeClientFrame } from '../../../src/wire/messages/client-codec.ts';
 import type { Endpoint } from '../../../src/wire/names/endpoints.ts';
 import { formatEndpoint } from '../../../src/wire/names/endpoints.ts';
 import type { Kernel } from '../kernel/kernel.ts';
-import type { RandomStream } from '../kernel/random.ts';
 import type { TraceHash } from '../kernel/trace-hash.ts';
 import { WriteDuplicator } from './duplicate-writes.ts';
 import type { HostProcess } from './host-process.ts';

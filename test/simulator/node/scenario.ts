@@ -2,11 +2,12 @@
  * What the runs with a cluster of their own (simulator/access, simulator/import, simulator/swarm/queue,
  * simulator/swarm/transact, simulator/swarm/progress) have in common.
  */
+
+import { RandomSource } from '../../../src/base/seeded-random.ts';
 import type { NodeSettings } from '../../../src/server/config/settings.ts';
 import type { QuorateError } from '../../../src/wire/errors.ts';
 import { InvariantViolation, type Observation } from '../invariants/model/invariant.ts';
 import { Kernel } from '../kernel/kernel.ts';
-import { RandomSource } from '../kernel/random.ts';
 import { TraceHash } from '../kernel/trace-hash.ts';
 import { TracePrinter } from '../narrate/trace-printer.ts';
 import { Network } from '../network/network.ts';

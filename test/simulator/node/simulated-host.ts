@@ -3,6 +3,7 @@
  * simulator.
  */
 
+import type { RandomStream } from '../../../src/base/seeded-random.ts';
 import type { StateLimits } from '../../../src/kv/cost/limits.ts';
 import type { RaftOutput } from '../../../src/raft/contract/io.ts';
 import type { MemberId } from '../../../src/raft/contract/types.ts';
@@ -28,7 +29,6 @@ import { MemoryBlocks, type ProcessDisk } from '../disk/index.ts';
 import type { Observation } from '../invariants/model/invariant.ts';
 import type { LoopContract } from '../invariants/service/loop-contract.ts';
 import type { Kernel } from '../kernel/kernel.ts';
-import type { RandomStream } from '../kernel/random.ts';
 import type { Network } from '../network/network.ts';
 import type { SimulatedSocket } from '../network/simulated-socket.ts';
 import { observedLog, readRecoveredEntries } from './observed-log.ts';

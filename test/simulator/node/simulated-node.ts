@@ -3,6 +3,7 @@
  * Each process runs the production class `RunningNode` on simulated hardware.
  */
 
+import type { RandomSource } from '../../../src/base/seeded-random.ts';
 import type { MemberId } from '../../../src/raft/contract/types.ts';
 import type { InitOptions } from '../../../src/server/cluster/bootstrap/init-requests.ts';
 import { describeMemberChange } from '../../../src/server/cluster/members/member-change-plans.ts';
@@ -21,7 +22,6 @@ import { InvariantViolation, type Observation } from '../invariants/model/invari
 import { checkPeerFrames } from '../invariants/service/feature-levels.ts';
 import { LoopContract } from '../invariants/service/loop-contract.ts';
 import type { Kernel } from '../kernel/kernel.ts';
-import type { RandomSource } from '../kernel/random.ts';
 import { MAX_SKEW_MS, trueTimeOfDayMs } from '../model/time-of-day.ts';
 import type { Network } from '../network/network.ts';
 import type { NodeTuning } from './simulated-host.ts';

@@ -1,7 +1,7 @@
 /** Creates the simulated clients that a run's configuration (`RunPlan`) asks for. */
 
+import type { RandomSource } from '../../../src/base/seeded-random.ts';
 import type { LockChecker } from '../invariants/service/locks.ts';
-import type { RandomSource } from '../kernel/random.ts';
 import type { SimulatedNode } from '../node/simulated-node.ts';
 import type { AllClients, AllClientsOptions } from '../workload/all-clients.ts';
 import { createClients } from '../workload/all-clients.ts';

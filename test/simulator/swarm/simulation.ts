@@ -7,6 +7,8 @@
  * make a second history possible; from then on checks/fork-audit.ts takes its place. After a recovery, the
  * invariants of Raft go on for each cluster by itself (recoveries/).
  */
+
+import { RandomSource } from '../../../src/base/seeded-random.ts';
 import type { MemberId } from '../../../src/raft/index.ts';
 import type { QuorateError } from '../../../src/wire/errors.ts';
 import { formatEndpoint } from '../../../src/wire/names/endpoints.ts';
@@ -15,7 +17,6 @@ import { InvariantViolation } from '../invariants/model/invariant.ts';
 import { livenessOptions } from '../invariants/service/liveness.ts';
 import { LockChecker } from '../invariants/service/locks.ts';
 import { Kernel } from '../kernel/kernel.ts';
-import { RandomSource } from '../kernel/random.ts';
 import { TraceHash } from '../kernel/trace-hash.ts';
 import type { ClientOperation, History } from '../linearizability/index.ts';
 import { TracePrinter } from '../narrate/trace-printer.ts';

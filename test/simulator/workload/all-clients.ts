@@ -3,9 +3,10 @@
  * SDK instance, which tests that the SDK delivers each response to the right client. Some machines can reach
  * only one or two nodes, so those nodes must forward the requests to the leader.
  */
+
+import type { RandomSource, RandomStream } from '../../../src/base/seeded-random.ts';
 import type { RequestedReadLevel } from '../../../src/wire/messages/client-protocol.ts';
 import type { LockChecker } from '../invariants/service/locks.ts';
-import type { RandomSource, RandomStream } from '../kernel/random.ts';
 import type { SimulatedNode } from '../node/simulated-node.ts';
 import { AdapterClient } from './adapters/adapter-client.ts';
 import { createEtcdTranslator } from './adapters/etcd.ts';

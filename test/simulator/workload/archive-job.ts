@@ -4,6 +4,7 @@
  */
 import { EventEmitter } from 'node:events';
 
+import type { RandomStream } from '../../../src/base/seeded-random.ts';
 import type { LogIndex } from '../../../src/raft/index.ts';
 import { archiveFileName } from '../../../src/restore/archive/archive-directory.ts';
 import { LogArchiver } from '../../../src/restore/archive/log-archiver.ts';
@@ -15,7 +16,6 @@ import { encodeLogPage, type LogPage } from '../../../src/server/recovery/log-pa
 import type { SnapshotManifest } from '../../../src/storage/index.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import { MemoryArchiveDirectory, type MemorySnapshot } from '../disk/memory-archive-directory.ts';
-import type { RandomStream } from '../kernel/random.ts';
 import type { SimulatedNode } from '../node/simulated-node.ts';
 import { NodeCaller } from './adapters/node-caller.ts';
 import type { IncomingRequest } from './adapters/protocol.ts';

@@ -7,6 +7,8 @@
  *
  * In a run with scaled-down limits, the client uses a few large records instead (requests/large-records.ts).
  */
+
+import type { RandomStream } from '../../../src/base/seeded-random.ts';
 import type { EngineDriver } from '../../../src/client/requests/driver.ts';
 import type {
   KeyRange,
@@ -17,7 +19,6 @@ import type {
 } from '../../../src/kv/contract/operation-and-query-types.ts';
 import type { RequestedReadLevel } from '../../../src/wire/messages/client-protocol.ts';
 import { InvariantViolation } from '../invariants/model/invariant.ts';
-import type { RandomStream } from '../kernel/random.ts';
 import type { HistorySink } from './recording/call-recorder.ts';
 import { CallRecorder } from './recording/call-recorder.ts';
 import { ClientLoop } from './recording/client-loop.ts';

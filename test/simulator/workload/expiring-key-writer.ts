@@ -8,6 +8,7 @@
  * the model.
  */
 
+import type { RandomStream } from '../../../src/base/seeded-random.ts';
 import type {
   Bytes,
   KvRecord,
@@ -16,7 +17,6 @@ import type {
 } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { isMetadata } from '../../../src/ops/queries.ts';
 import { InvariantViolation } from '../invariants/model/invariant.ts';
-import type { RandomStream } from '../kernel/random.ts';
 import { maxSkewGainMs } from '../model/time-of-day.ts';
 import type { LeaseHolderContext } from './lease-holder.ts';
 import { CallRecorder, type HistorySink } from './recording/call-recorder.ts';

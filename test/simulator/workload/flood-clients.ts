@@ -4,8 +4,9 @@
  * increments and reads its own counter. This reveals any request that was applied although it was rejected,
  * or that was applied twice.
  */
+
+import type { RandomStream } from '../../../src/base/seeded-random.ts';
 import type { EngineDriver } from '../../../src/client/requests/driver.ts';
-import type { RandomStream } from '../kernel/random.ts';
 import type { HistorySink } from './recording/call-recorder.ts';
 import { CallRecorder } from './recording/call-recorder.ts';
 import { bytes, getQuery } from './requests/keys.ts';

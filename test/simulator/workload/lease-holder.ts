@@ -8,13 +8,14 @@
  *
  * The client records its writes, so that the checkers know which keys must exist.
  */
+
+import type { RandomStream } from '../../../src/base/seeded-random.ts';
 import { writePayload } from '../../../src/client/engine/rules/request-payload.ts';
 import type { EngineDriver } from '../../../src/client/requests/driver.ts';
 import type { Operation, TxnStep } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { isMetadata } from '../../../src/ops/queries.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { InvariantViolation } from '../invariants/model/invariant.ts';
-import type { RandomStream } from '../kernel/random.ts';
 import type { HistorySink } from './recording/call-recorder.ts';
 import { CallRecorder } from './recording/call-recorder.ts';
 import { ClientLoop } from './recording/client-loop.ts';

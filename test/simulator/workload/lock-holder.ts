@@ -11,6 +11,8 @@
  * The client implements the lock protocol itself instead of using the SDK's lock, so that it can check every
  * response.
  */
+
+import type { RandomStream } from '../../../src/base/seeded-random.ts';
 import { writePayload } from '../../../src/client/engine/rules/request-payload.ts';
 import type { EngineDriver } from '../../../src/client/requests/driver.ts';
 import type {
@@ -27,7 +29,6 @@ import { isMetadata } from '../../../src/ops/queries.ts';
 import { toSequentialKey } from '../../../src/wire/keys/wait-queue-keys.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import type { LockChecker } from '../invariants/service/locks.ts';
-import type { RandomStream } from '../kernel/random.ts';
 import type { HistorySink } from './recording/call-recorder.ts';
 import { CallRecorder } from './recording/call-recorder.ts';
 import { ClientLoop } from './recording/client-loop.ts';

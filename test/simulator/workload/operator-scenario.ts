@@ -2,12 +2,13 @@
  * A run with a cluster of its own and an operator, in which one node at a time fails (simulator/access,
  * import, queue, transact, progress).
  */
+
+import type { RandomStream } from '../../../src/base/seeded-random.ts';
 import { ROOT } from '../../../src/kv/access/rules.ts';
 import { STATE_LIMITS } from '../../../src/kv/cost/limits.ts';
 import { formatEndpoint } from '../../../src/wire/names/endpoints.ts';
 import { userPrincipal } from '../../../src/wire/names/principals.ts';
 import { InvariantViolation } from '../invariants/model/invariant.ts';
-import type { RandomStream } from '../kernel/random.ts';
 import { type ScenarioPlan, ScenarioRun } from '../node/scenario.ts';
 import { SimulatedNode } from '../node/simulated-node.ts';
 import { ClientRuntime } from './recording/client-runtime.ts';

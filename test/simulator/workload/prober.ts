@@ -2,9 +2,10 @@
  * A client that checks that the nodes it may connect to, usually only one, serve a write and then a
  * linearizable read.
  */
+
+import type { RandomSource, RandomStream } from '../../../src/base/seeded-random.ts';
 import type { EngineDriver } from '../../../src/client/requests/driver.ts';
 import type { Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
-import type { RandomSource, RandomStream } from '../kernel/random.ts';
 import type { HistorySink } from './recording/call-recorder.ts';
 import { CallRecorder } from './recording/call-recorder.ts';
 import type { ClientContext } from './recording/simulated-client.ts';

@@ -2,10 +2,11 @@
  * A client that opens sessions and abandons them, like a short-lived process. The sessions exist until they
  * expire, and meanwhile count against the cluster's limit of sessions.
  */
+
+import type { RandomStream } from '../../../src/base/seeded-random.ts';
 import type { EngineDriver } from '../../../src/client/requests/driver.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
-import type { RandomStream } from '../kernel/random.ts';
 import type { HistorySink } from './recording/call-recorder.ts';
 
 const TTLS_MS = [100, 1_000, 10_000] as const;

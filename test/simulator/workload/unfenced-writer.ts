@@ -4,11 +4,12 @@
  * cluster must reject them all. The client also turns lock protection on and off for a separate key prefix
  * and writes to that prefix; the linearizability checkers verify the results of those writes.
  */
+
+import type { RandomStream } from '../../../src/base/seeded-random.ts';
 import type { EngineDriver } from '../../../src/client/requests/driver.ts';
 import type { Fence, Operation, WriteOperation } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { waitQueuePrefix } from '../../../src/wire/keys/wait-queue-keys.ts';
 import type { LockChecker } from '../invariants/service/locks.ts';
-import type { RandomStream } from '../kernel/random.ts';
 import type { HistorySink } from './recording/call-recorder.ts';
 import { CallRecorder } from './recording/call-recorder.ts';
 import { ClientLoop } from './recording/client-loop.ts';

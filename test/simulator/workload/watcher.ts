@@ -4,6 +4,8 @@
  * switch nodes at random, and delay the flow-control messages ("credit") that let a node send more. After
  * each reconnect it resumes after the last revision that it received completely.
  */
+
+import type { RandomStream } from '../../../src/base/seeded-random.ts';
 import type { KeyRange, Revision } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { isBytes } from '../../../src/wire/bytes/is-bytes.ts';
 import { MAX_SERVER_FRAME_BYTES } from '../../../src/wire/defaults.ts';
@@ -15,7 +17,6 @@ import { parseEndpoint } from '../../../src/wire/names/endpoints.ts';
 import { CLIENT_PROTOCOL } from '../../../src/wire/versions.ts';
 import { InvariantViolation } from '../invariants/model/invariant.ts';
 import { formatEvents, type WatchHistory, type WatchNotification } from '../invariants/service/watches.ts';
-import type { RandomStream } from '../kernel/random.ts';
 import type { SimulatedSocket } from '../network/simulated-socket.ts';
 import type { HistorySink } from './recording/call-recorder.ts';
 import type { ClientContext } from './recording/simulated-client.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 
-import { RandomSource } from '../../simulator/kernel/random.ts';
+import { RandomSource } from '../../../src/base/seeded-random.ts';
 import type { Links } from '../../support/connectivity.ts';
 import { allLinks, hasHub, linksByBits, star } from '../../support/connectivity.ts';
 import { Cluster } from './cluster.ts';

@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { RandomSource } from '../../../simulator/kernel/random.ts';
+import { RandomSource } from '../../../../src/base/seeded-random.ts';
 import type { LocalNode } from '../../../support/harness/local-node.ts';
 import { waitFor } from '../../../support/harness/wait-for.ts';
 import { type FaultKind, faultOf, traceIn } from '../faults.ts';

@@ -2,6 +2,8 @@
  * A cluster of complete nodes with clients, for tests that determine which nodes are connected. It uses the
  * simulator's parts and checks all invariants, with no other faults than those of the test.
  */
+
+import { RandomSource } from '../../../../src/base/seeded-random.ts';
 import { writePayload } from '../../../../src/client/engine/rules/request-payload.ts';
 import type { WatchParams, WatchUpdate } from '../../../../src/client/engine/state/open-watch.ts';
 import type { EngineDriver } from '../../../../src/client/requests/driver.ts';
@@ -15,7 +17,6 @@ import { HEALTHY_DISK, type LatencyRange } from '../../../simulator/disk/index.t
 import { Invariants } from '../../../simulator/invariants/all-invariants.ts';
 import { InvariantViolation, type Observation } from '../../../simulator/invariants/model/invariant.ts';
 import { Kernel } from '../../../simulator/kernel/kernel.ts';
-import { RandomSource } from '../../../simulator/kernel/random.ts';
 import { TraceHash } from '../../../simulator/kernel/trace-hash.ts';
 import type { ClientOperation } from '../../../simulator/linearizability/index.ts';
 import { Network } from '../../../simulator/network/network.ts';

@@ -4,7 +4,7 @@
  */
 import { describe, expect, test } from 'vitest';
 
-import { RandomSource } from '../../../simulator/kernel/random.ts';
+import { RandomSource } from '../../../../src/base/seeded-random.ts';
 import type { Links } from '../../../support/connectivity.ts';
 import { allLinks, hasHub, linksByBits, star } from '../../../support/connectivity.ts';
 import { E_MS, LinkedCluster } from './linked-cluster.ts';

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 
+import { RandomSource } from '../../../../src/base/seeded-random.ts';
 import { type DataDirectory, type LogStore, openDataDirectory } from '../../../../src/storage/index.ts';
 import { firstIndexOf } from '../../../../src/storage/log/keys.ts';
 import { SLOT_BYTES, WATERMARK_FILE } from '../../../../src/storage/log/watermark-slots.ts';
 import { QuorateError } from '../../../../src/wire/errors.ts';
 import { type DiskImage, SimulatedDisk } from '../../../simulator/disk/index.ts';
 import { Kernel } from '../../../simulator/kernel/kernel.ts';
-import { RandomSource } from '../../../simulator/kernel/random.ts';
 import { MEMBERS } from '../../../unit/storage/log-calls.ts';
 import { type Model, modelOf } from '../../storage/model.ts';
 import { SnapshotFixture } from './snapshot-fixture.ts';

@@ -1,3 +1,4 @@
+import { RandomSource } from '../../../../src/base/seeded-random.ts';
 import type { Entry } from '../../../../src/raft/contract/entry.ts';
 import { type DataDirectory, type LogStore, openDataDirectory } from '../../../../src/storage/index.ts';
 import type { Genesis } from '../../../../src/wire/messages/peer-protocol.ts';
@@ -8,7 +9,6 @@ import {
   type TerminationKind,
 } from '../../../simulator/disk/index.ts';
 import { Kernel } from '../../../simulator/kernel/kernel.ts';
-import { RandomSource } from '../../../simulator/kernel/random.ts';
 import { MEMBERS, readWholeLog } from '../../../unit/storage/log-calls.ts';
 import { apply, EMPTY, lastOf, type Model, modelOf, type Step, writeFor } from '../../storage/model.ts';
 

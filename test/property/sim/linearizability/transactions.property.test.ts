@@ -4,6 +4,7 @@
  */
 import { describe, expect, test } from 'vitest';
 
+import { RandomSource } from '../../../../src/base/seeded-random.ts';
 import type {
   KvRecord,
   Operation,
@@ -15,7 +16,6 @@ import { toInternalRequest } from '../../../../src/server/loop/writes/write-batc
 import { decodeEnvelope, encodeEnvelope } from '../../../../src/wire/log/envelope.ts';
 import { readLevelName } from '../../../../src/wire/messages/read-level.ts';
 import { DEFAULT_LIMITS } from '../../../../src/wire/node-defaults.ts';
-import { RandomSource } from '../../../simulator/kernel/random.ts';
 import type { ClientOperation, CommittedEntry } from '../../../simulator/linearizability/index.ts';
 import { checkBlackBox, checkLinearizability } from '../../../simulator/linearizability/index.ts';
 import { ClientObservedState } from '../../../simulator/workload/requests/client-observed-state.ts';

@@ -3,6 +3,8 @@
  * majority (invariants/service/impaired-availability.ts), watches two leases
  * (invariants/service/impaired-leases.ts), and counts how often the preconditions were met.
  */
+
+import type { RandomSource } from '../../../../src/base/seeded-random.ts';
 import type { Entry } from '../../../../src/raft/contract/entry.ts';
 import { HEALTHY_DISK } from '../../disk/index.ts';
 import type { BoundedMajority, ElectionState } from '../../invariants/service/impaired-availability.ts';
@@ -13,7 +15,6 @@ import {
   DiskHangs,
   RENEWED_TTL_MS,
 } from '../../invariants/service/impaired-leases.ts';
-import type { RandomSource } from '../../kernel/random.ts';
 import { peakGraceDelayMs } from '../../node/observed-clients.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 import { LeaseProber, REGISTERED_KEY } from '../../workload/lease-prober.ts';

@@ -4,6 +4,7 @@
  * would have written.
  */
 
+import type { RandomSource } from '../../../../src/base/seeded-random.ts';
 import type { StateLimits } from '../../../../src/kv/cost/limits.ts';
 import { createStateMachine, type StateMachine } from '../../../../src/kv/index.ts';
 import type { Entry, Membership } from '../../../../src/raft/index.ts';
@@ -16,7 +17,6 @@ import { batchOf } from '../../../../src/wire/log/envelope.ts';
 import { formatEndpoint } from '../../../../src/wire/names/endpoints.ts';
 import { type DiskImage, SimulatedDisk } from '../../disk/index.ts';
 import { RestoreInvariants } from '../../invariants/histories/restored-clusters.ts';
-import type { RandomSource } from '../../kernel/random.ts';
 import { trueTimeOfDayMs } from '../../model/time-of-day.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 import type { LeaseHolderContext } from '../../workload/lease-holder.ts';

@@ -1,6 +1,7 @@
 /** Draws the writes of `OrderRun`: many kinds of write, on a few keys, and writes that the nodes reject. */
+
+import type { RandomStream } from '../../../../src/base/seeded-random.ts';
 import type { Operation, PutOperation } from '../../../../src/kv/contract/operation-and-query-types.ts';
-import type { RandomStream } from '../../kernel/random.ts';
 import { bytes } from '../../workload/requests/keys.ts';
 
 /** The nodes of the run reject longer values. */

@@ -3,8 +3,9 @@
  * other faults that a seed produces. A regression seed that was recorded without them therefore keeps its
  * history, as long as they are turned off.
  */
+
+import type { RandomSource, RandomStream } from '../../../../src/base/seeded-random.ts';
 import type { RuntimeTuning } from '../../../../src/server/config/runtime-tuning.ts';
-import type { RandomSource, RandomStream } from '../../kernel/random.ts';
 import type { FaultKind, ScheduledFault } from './faults.ts';
 import { generateFaultSpec } from './generate-fault.ts';
 import type { FaultRound, RunPlan } from './plan.ts';

@@ -1,7 +1,7 @@
 /** Generates one fault of a given kind, with random parameters. */
 
+import type { RandomStream } from '../../../../src/base/seeded-random.ts';
 import { INITIAL_FEATURE_LEVEL, LEVEL_0_4, LEVEL_0_5 } from '../../../../src/wire/versions.ts';
-import type { RandomStream } from '../../kernel/random.ts';
 import { WRONG_CLOCK_ERRORS_MS } from '../../model/time-of-day.ts';
 import type { FaultKind, FaultSpec, FaultTarget } from './faults.ts';
 import { SPARE_NODE_COUNT } from './faults.ts';

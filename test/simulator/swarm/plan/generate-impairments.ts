@@ -7,11 +7,11 @@
  *   a hang of all or most disks                     ├─ 12 to 30 s ─┤── longer than the bound ─┤
  */
 
+import type { RandomSource, RandomStream } from '../../../../src/base/seeded-random.ts';
 import { STATE_LIMITS } from '../../../../src/kv/cost/limits.ts';
 import { FEATURE_LEVELS } from '../../../../src/wire/versions.ts';
 import { HEALTHY_DISK } from '../../disk/index.ts';
 import { impairedServiceBoundMs } from '../../invariants/service/impaired-availability.ts';
-import type { RandomSource, RandomStream } from '../../kernel/random.ts';
 import { maxWriteMs } from './fault-effects.ts';
 import type { FaultKind, FaultSpec, FaultTarget, ScheduledFault } from './faults.ts';
 import { generateFaultSpec } from './generate-fault.ts';

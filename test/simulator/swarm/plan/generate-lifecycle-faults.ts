@@ -3,7 +3,7 @@
  * directories, restores and access rules. Like the kinds in generate-extra-faults.ts, each kind has its own
  * random stream.
  */
-import type { RandomSource, RandomStream } from '../../kernel/random.ts';
+import type { RandomSource, RandomStream } from '../../../../src/base/seeded-random.ts';
 import type { FaultKind, ScheduledFault } from './faults.ts';
 import { SPARE_NODE_COUNT } from './faults.ts';
 import { generateFaultSpec } from './generate-fault.ts';

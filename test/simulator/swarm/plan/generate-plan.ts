@@ -3,13 +3,13 @@
  * of the fault kinds, because some faults hide the effects of others (swarm testing, Groce et al. 2012).
  */
 
+import type { RandomStream } from '../../../../src/base/seeded-random.ts';
+import { RandomSource } from '../../../../src/base/seeded-random.ts';
 import type { StateLimits } from '../../../../src/kv/cost/limits.ts';
 import { STATE_LIMITS } from '../../../../src/kv/cost/limits.ts';
 import type { RuntimeTuning } from '../../../../src/server/config/runtime-tuning.ts';
 import type { NodeLimits } from '../../../../src/server/config/settings.ts';
 import { FEATURE_LEVELS, INITIAL_FEATURE_LEVEL } from '../../../../src/wire/versions.ts';
-import type { RandomStream } from '../../kernel/random.ts';
-import { RandomSource } from '../../kernel/random.ts';
 import { HEALTHY_LINKS } from '../../network/network-conditions.ts';
 import { BOUNDED_READ_LEVELS } from '../../workload/requests/read-levels.ts';
 import type { FaultKind, ScheduledFault } from './faults.ts';

@@ -2,8 +2,9 @@
  * Generates the zones of a run and their faults. They have their own random streams, so they do not change
  * the history of a seed without zones.
  */
+
+import type { RandomSource, RandomStream } from '../../../../src/base/seeded-random.ts';
 import type { RuntimeTuning } from '../../../../src/server/config/runtime-tuning.ts';
-import type { RandomSource, RandomStream } from '../../kernel/random.ts';
 import type { FaultKind, ScheduledFault } from './faults.ts';
 import { generateFaultSpec } from './generate-fault.ts';
 import type { FaultRound, RunPlan, ZoneLayout } from './plan.ts';

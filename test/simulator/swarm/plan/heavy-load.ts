@@ -1,5 +1,5 @@
 /** The settings of a run with heavy load: large requests, slow nodes, and little disk space. */
-import type { RandomStream } from '../../kernel/random.ts';
+import type { RandomStream } from '../../../../src/base/seeded-random.ts';
 import type { FaultKind } from './faults.ts';
 
 /**

@@ -4,7 +4,7 @@
  * overlap too much to produce one often. Half of the runs get this period, at the end of one of their fault
  * phases.
  */
-import type { RandomStream } from '../../kernel/random.ts';
+import type { RandomStream } from '../../../../src/base/seeded-random.ts';
 import { waitsForEvent } from './fault-effects.ts';
 import type { FaultKind, ScheduledFault } from './faults.ts';
 import { generateFaultSpec } from './generate-fault.ts';

@@ -3,9 +3,9 @@
  * meanwhile. No fault is injected, so no call may fail and no job may run twice.
  */
 
+import type { RandomStream } from '../../../../src/base/seeded-random.ts';
 import type { Db } from '../../../../src/client/db.ts';
 import type { Job } from '../../../../src/client/queues/job.ts';
-import type { RandomStream } from '../../kernel/random.ts';
 import type { QueueInvariants } from './queue-invariants.ts';
 
 /** With this limit per connection and this latency, the burst takes at least ten seconds. */

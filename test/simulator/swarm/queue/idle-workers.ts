@@ -4,11 +4,11 @@
  * expires.
  */
 
+import type { RandomStream } from '../../../../src/base/seeded-random.ts';
 import type { Db } from '../../../../src/client/db.ts';
 import { isTransient } from '../../../../src/client/engine/rules/retry-policy.ts';
 import type { Job } from '../../../../src/client/queues/job.ts';
 import type { Queue } from '../../../../src/client/queues/queue.ts';
-import type { RandomStream } from '../../kernel/random.ts';
 import { resultOf } from './producer.ts';
 import { PAUSE_HOLDS, type QueueInvariants } from './queue-invariants.ts';
 

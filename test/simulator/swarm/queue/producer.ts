@@ -1,9 +1,10 @@
 /** Pushes jobs in every way that the SDK has, removes some, and tells the invariants what it has learned. */
+
+import type { RandomStream } from '../../../../src/base/seeded-random.ts';
 import type { JobOptions } from '../../../../src/client/arguments/job-options.ts';
 import type { Db } from '../../../../src/client/db.ts';
 import { isTransient } from '../../../../src/client/engine/rules/retry-policy.ts';
 import { type ErrorCode, QuorateError } from '../../../../src/wire/errors.ts';
-import type { RandomStream } from '../../kernel/random.ts';
 import type { JobOrigin, QueueInvariants } from './queue-invariants.ts';
 
 export const QUEUE_NAME = 'jobs';

@@ -2,8 +2,9 @@
  * Upgrades the nodes of a queue run from version 0.3 while its workers are busy. Other faults come between the
  * steps, some nodes are rolled back, and one more fault strikes when the leader proposes the new level.
  */
+
+import type { RandomStream } from '../../../../src/base/seeded-random.ts';
 import { INITIAL_FEATURE_LEVEL, LEVEL_0_5 } from '../../../../src/wire/versions.ts';
-import type { RandomStream } from '../../kernel/random.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 import type { MixedVersions } from '../faults/mixed-versions.ts';
 import type { QueueInvariants } from './queue-invariants.ts';

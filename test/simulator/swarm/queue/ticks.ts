@@ -4,9 +4,9 @@
  * schedule.
  */
 
+import type { RandomStream } from '../../../../src/base/seeded-random.ts';
 import type { Db } from '../../../../src/client/db.ts';
 import type { Job } from '../../../../src/client/queues/job.ts';
-import type { RandomStream } from '../../kernel/random.ts';
 import { resultOf } from './producer.ts';
 import { type QueueInvariants, SCHEDULE_CONTINUES } from './queue-invariants.ts';
 

@@ -3,7 +3,7 @@
  * confirms whatever it asks for without looking. Commands are killed and repeated, also after the lost nodes
  * have returned.
  */
-import type { RandomSource, RandomStream } from '../../kernel/random.ts';
+import type { RandomSource, RandomStream } from '../../../../src/base/seeded-random.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 import type { ActiveFault } from '../faults/active-fault.ts';
 import { afterDiskSteps } from '../faults/triggered-faults.ts';

@@ -4,13 +4,13 @@
  */
 
 import type { SurvivorReport } from '../../../../src/admin/survivor-report.ts';
+import type { RandomStream } from '../../../../src/base/seeded-random.ts';
 import type { RecoveryAssessment } from '../../../../src/restore/recovery/assessment.ts';
 import { type RecoveryDeps, recover } from '../../../../src/restore/recovery/procedure.ts';
 import { parseRecoveryRequest, type RecoveryRequest } from '../../../../src/server/recovery/steps.ts';
 import { QuorateError } from '../../../../src/wire/errors.ts';
 import { formatEndpoint } from '../../../../src/wire/names/endpoints.ts';
 import type { Kernel } from '../../kernel/kernel.ts';
-import type { RandomStream } from '../../kernel/random.ts';
 import { SIMULATION_EPOCH_MS } from '../../model/time-of-day.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 import { ReachableMajority, type ReachableMajorityDeps } from './reachable-majority.ts';

@@ -1,10 +1,11 @@
 /** Adds the chaos operator, its clients and its checks to a simulation whose plan has the fault `recover`. */
+
+import type { RandomSource } from '../../../../src/base/seeded-random.ts';
 import type { StateMachine } from '../../../../src/kv/index.ts';
 import type { MemberId } from '../../../../src/raft/index.ts';
 import { formatEndpoint } from '../../../../src/wire/names/endpoints.ts';
 import { nodeNameOf } from '../../../../src/wire/names/member-id.ts';
 import type { Observation } from '../../invariants/model/invariant.ts';
-import type { RandomSource } from '../../kernel/random.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 import { type HistorySink, RESOLVE_TIMEOUT_MS } from '../../workload/recording/call-recorder.ts';
 import { CALL_TIMEOUT_MS } from '../../workload/recording/client-runtime.ts';

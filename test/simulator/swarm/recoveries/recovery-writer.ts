@@ -3,8 +3,9 @@
  * a register. Each cluster has its own register, which begins empty, so its history can be checked without
  * that of an original cluster.
  */
+
+import type { RandomStream } from '../../../../src/base/seeded-random.ts';
 import type { EngineDriver } from '../../../../src/client/requests/driver.ts';
-import type { RandomStream } from '../../kernel/random.ts';
 import type { ClientOperation } from '../../linearizability/index.ts';
 import { CallRecorder, type HistorySink } from '../../workload/recording/call-recorder.ts';
 import { CALL_TIMEOUT_MS, ClientRuntime } from '../../workload/recording/client-runtime.ts';

@@ -2,9 +2,10 @@
  * A client of the HTTP or etcd API. It sends random requests, one at a time and each to a random node, and
  * records them in the same history as the SDK's clients.
  */
+
+import type { RandomStream } from '../../../../src/base/seeded-random.ts';
 import { isMetadata } from '../../../../src/ops/queries.ts';
 import type { RequestedReadLevel } from '../../../../src/wire/messages/client-protocol.ts';
-import type { RandomStream } from '../../kernel/random.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 import { CallRecorder, type HistorySink } from '../recording/call-recorder.ts';
 import { ClientLoop } from '../recording/client-loop.ts';

@@ -3,9 +3,10 @@
  * network's delay, and are lost if the link is blocked when they arrive. Sockets, HTTP parsing and HTTP/2 are
  * not simulated.
  */
+
+import type { RandomStream } from '../../../../src/base/seeded-random.ts';
 import { QuorateError } from '../../../../src/wire/errors.ts';
 import { addressPrincipal } from '../../../../src/wire/names/client-address.ts';
-import type { RandomStream } from '../../kernel/random.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 import type { ClientContext } from '../recording/simulated-client.ts';
 import type { IncomingRequest } from './protocol.ts';

@@ -1,8 +1,9 @@
 /** Chooses the identity (user or address) with which a simulated client machine connects to nodes. */
+
+import type { RandomStream } from '../../../../src/base/seeded-random.ts';
 import type { ClientPrincipal } from '../../../../src/kv/contract/principal.ts';
 import { addressPrincipal } from '../../../../src/wire/names/client-address.ts';
 import { userPrincipal } from '../../../../src/wire/names/principals.ts';
-import type { RandomStream } from '../../kernel/random.ts';
 
 const ADDRESSES = 3;
 

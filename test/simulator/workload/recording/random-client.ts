@@ -1,10 +1,10 @@
 /** A client that sends random requests, one at a time, on the small set of keys that all clients share. */
 
+import type { RandomStream } from '../../../../src/base/seeded-random.ts';
 import type { ResponseMessage } from '../../../../src/client/engine/state/request.ts';
 import type { EngineDriver } from '../../../../src/client/requests/driver.ts';
 import { isMetadata } from '../../../../src/ops/queries.ts';
 import type { RequestedReadLevel } from '../../../../src/wire/messages/client-protocol.ts';
-import type { RandomStream } from '../../kernel/random.ts';
 import { ClientObservedState } from '../requests/client-observed-state.ts';
 import type { RequestMix } from '../requests/operations.ts';
 import { generateOperation } from '../requests/operations.ts';

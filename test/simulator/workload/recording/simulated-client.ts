@@ -3,6 +3,7 @@
  * never fails, but its connections do.
  */
 import type { Cancel } from '../../../../src/base/clock.ts';
+import type { RandomStream } from '../../../../src/base/seeded-random.ts';
 import { EngineDriver } from '../../../../src/client/requests/driver.ts';
 import type { ClientSocket, Platform, SocketEvents } from '../../../../src/client/requests/platform.ts';
 import type { ClientPrincipal } from '../../../../src/kv/contract/principal.ts';
@@ -10,7 +11,6 @@ import { isBytes } from '../../../../src/wire/bytes/is-bytes.ts';
 import { addressPrincipal } from '../../../../src/wire/names/client-address.ts';
 import { parseEndpoint } from '../../../../src/wire/names/endpoints.ts';
 import type { Kernel } from '../../kernel/kernel.ts';
-import type { RandomStream } from '../../kernel/random.ts';
 import type { HostProcess } from '../../network/host-process.ts';
 import type { Network } from '../../network/network.ts';
 import type { SimulatedSocket } from '../../network/simulated-socket.ts';

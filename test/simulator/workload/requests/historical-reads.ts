@@ -2,12 +2,13 @@
  * Generates reads of earlier revisions, and compactions. Some of these requests are invalid and must be
  * rejected.
  */
+
+import type { RandomStream } from '../../../../src/base/seeded-random.ts';
 import type {
   CompactOperation,
   HistoricalQuery,
   Revision,
 } from '../../../../src/kv/contract/operation-and-query-types.ts';
-import type { RandomStream } from '../../kernel/random.ts';
 import type { KnownState } from './client-observed-state.ts';
 import { generateGet, generateScan } from './keys.ts';
 

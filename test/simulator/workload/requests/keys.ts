@@ -1,8 +1,9 @@
 /**
  * The small set of keys that all simulated clients share, and functions that draw random reads of those keys.
  */
+
+import type { RandomStream } from '../../../../src/base/seeded-random.ts';
 import type { GetQuery, KeyRange, ScanQuery } from '../../../../src/kv/contract/operation-and-query-types.ts';
-import type { RandomStream } from '../../kernel/random.ts';
 
 /** The range of the keys s0 … s5, which clients use as the elements of a set. */
 export const SET_KEY_RANGE: KeyRange = { start: bytes('s'), end: bytes('t') };

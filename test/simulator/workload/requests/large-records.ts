@@ -2,6 +2,8 @@
  * Draws writes on six records with long keys and large values. Together they have about 12 KiB, so that a
  * transaction that reads them a few times exceeds the scaled-down limits of swarm/plan/generate-plan.ts.
  */
+
+import type { RandomStream } from '../../../../src/base/seeded-random.ts';
 import type {
   Compare,
   KeyRange,
@@ -10,7 +12,6 @@ import type {
   Revision,
   TxnStep,
 } from '../../../../src/kv/contract/operation-and-query-types.ts';
-import type { RandomStream } from '../../kernel/random.ts';
 import { bytes } from './keys.ts';
 
 const KEYS = [4, 4, 100, 300, 700, 1_500].map((length, at) => bytes(`b10${at}`.padEnd(length, 'k')));

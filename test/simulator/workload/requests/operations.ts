@@ -8,10 +8,11 @@
  *   s0 … s5   a set: put, delete, range delete, scan, count
  *   all keys  transactions, reads of earlier revisions, compactions
  */
+
+import type { RandomStream } from '../../../../src/base/seeded-random.ts';
 import type { Operation, Query, Revision } from '../../../../src/kv/contract/operation-and-query-types.ts';
 import type { RequestedReadLevel } from '../../../../src/wire/messages/client-protocol.ts';
 import { isReadOnly } from '../../../../src/wire/operations/txn-check.ts';
-import type { RandomStream } from '../../kernel/random.ts';
 import { writeGeneratorsFor } from '../../model/operations.ts';
 import type { KnownState } from './client-observed-state.ts';
 import { generateCompact, generateHistoricalRead } from './historical-reads.ts';

@@ -3,6 +3,8 @@
  * may affect each other. Many transactions fail in the middle, some are rejected before they reach the log,
  * and some only read.
  */
+
+import type { RandomStream } from '../../../../src/base/seeded-random.ts';
 import type {
   Compare,
   Condition,
@@ -11,7 +13,6 @@ import type {
   TxnOperation,
   TxnStep,
 } from '../../../../src/kv/contract/operation-and-query-types.ts';
-import type { RandomStream } from '../../kernel/random.ts';
 import type { RandomWriteInputs } from '../../model/operation-model.ts';
 import { writeGeneratorsFor } from '../../model/operations.ts';
 import type { KnownState } from './client-observed-state.ts';

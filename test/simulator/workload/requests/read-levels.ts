@@ -1,6 +1,7 @@
 /** Chooses consistency levels for the clients' reads, in runs that test reads with bounded staleness. */
+
+import type { RandomStream } from '../../../../src/base/seeded-random.ts';
 import type { RequestedReadLevel } from '../../../../src/wire/messages/client-protocol.ts';
-import type { RandomStream } from '../../kernel/random.ts';
 import type { WorkloadRequest } from './operations.ts';
 
 /**

@@ -6,6 +6,8 @@
  *   transfer   moves an amount from one counter to the other, unless the source is 0 or missing
  *   nested     a transaction in a transaction, with a delete, a scan and a step that may fail
  */
+
+import type { RandomStream } from '../../../../src/base/seeded-random.ts';
 import type {
   Compare,
   Query,
@@ -13,7 +15,6 @@ import type {
   TxnOperation,
   TxnStep,
 } from '../../../../src/kv/contract/operation-and-query-types.ts';
-import type { RandomStream } from '../../kernel/random.ts';
 import type { KnownState } from './client-observed-state.ts';
 import { bytes, getQuery, SET_KEY_RANGE, singleKey } from './keys.ts';
 

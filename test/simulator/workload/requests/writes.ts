@@ -1,6 +1,7 @@
 /** Draws random writes with the generators in the table of operations (simulator/model/operations.ts). */
+
+import type { RandomStream } from '../../../../src/base/seeded-random.ts';
 import type { Bytes, Condition } from '../../../../src/kv/contract/operation-and-query-types.ts';
-import type { RandomStream } from '../../kernel/random.ts';
 import type { RandomWriteInputs } from '../../model/operation-model.ts';
 import type { KnownState } from './client-observed-state.ts';
 import {

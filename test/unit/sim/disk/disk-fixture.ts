@@ -1,7 +1,7 @@
+import { RandomSource } from '../../../../src/base/seeded-random.ts';
 import type { EngineBatch, FileEngine, KeyValueEngine } from '../../../../src/storage/index.ts';
 import { type DiskFaults, type ProcessDisk, SimulatedDisk } from '../../../simulator/disk/index.ts';
 import { Kernel } from '../../../simulator/kernel/kernel.ts';
-import { RandomSource } from '../../../simulator/kernel/random.ts';
 
 const FIRST = Uint8Array.of(0);
 const LAST = Uint8Array.of(255);

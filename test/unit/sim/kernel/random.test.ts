@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 
-import type { RandomStream } from '../../../simulator/kernel/random.ts';
-import { RandomSource } from '../../../simulator/kernel/random.ts';
+import type { RandomStream } from '../../../../src/base/seeded-random.ts';
+import { RandomSource } from '../../../../src/base/seeded-random.ts';
 import { TraceHash } from '../../../simulator/kernel/trace-hash.ts';
 
 function draws(stream: RandomStream, count = 100): readonly number[] {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import { RandomSource } from '../../../simulator/kernel/random.ts';
+import { RandomSource } from '../../../../src/base/seeded-random.ts';
 import type { TimedCall } from '../../../simulator/linearizability/index.ts';
 import type { VisitedCache } from '../../../simulator/linearizability/visited.ts';
 import { ExactVisitedCache, HashedVisitedCache } from '../../../simulator/linearizability/visited.ts';

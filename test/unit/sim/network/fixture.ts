@@ -1,9 +1,9 @@
 /** Two hosts and a listener, with the received messages. */
 
+import { RandomSource } from '../../../../src/base/seeded-random.ts';
 import { decodePeerFrame, encodePeerMessages } from '../../../../src/wire/messages/peer-codec.ts';
 import { asMemberId } from '../../../../src/wire/names/member-id.ts';
 import { Kernel } from '../../../simulator/kernel/kernel.ts';
-import { RandomSource } from '../../../simulator/kernel/random.ts';
 import { TraceHash } from '../../../simulator/kernel/trace-hash.ts';
 import type { ListeningPort } from '../../../simulator/network/network.ts';
 import { Network } from '../../../simulator/network/network.ts';

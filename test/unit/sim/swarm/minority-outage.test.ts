@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-import { RandomSource } from '../../../simulator/kernel/random.ts';
+import { RandomSource } from '../../../../src/base/seeded-random.ts';
 import type { ScheduledFault } from '../../../simulator/swarm/plan/faults.ts';
 import { withMinorityOutage } from '../../../simulator/swarm/plan/minority-outage.ts';
 
